@@ -49,6 +49,8 @@ export interface Call extends Timing {
   readonly waitUntil: Deadline;
   /** When the request reached its first cluster. It is the request's place among those that wait, wherever it goes. */
   readonly firstArrived: number;
+  /** If no server matches, the request or its caller can wait, or try another cluster. */
+  readonly hasAlternative: boolean;
   /** Selects a server without allocating it. */
   readonly dryRun: boolean;
   readonly caller: Caller;
@@ -76,6 +78,8 @@ export interface CallSource {
   readonly waitsEnd?: AbortSignal | undefined;
   readonly dryRun?: boolean;
   readonly caller?: Caller;
+  /** As the process that has the caller reports it. */
+  readonly hasAlternative?: boolean;
 }
 
 export function arrivingNow(clock: Clock, timeoutMs?: number): Timing {
@@ -92,6 +96,7 @@ export function newCall({ spec }: Pick<GameServerAllocation, "spec">, source: Ca
     deadline: timing.deadline,
     waitUntil: Deadline.after(clock, waitMs),
     signal: (waitMs > 0 || spec?.loadSeconds) && waitsEnd ? AbortSignal.any([signal, waitsEnd]) : signal,
+    hasAlternative: Boolean(spec?.waitSeconds || caller.hint?.next || source.hasAlternative),
     dryRun,
     caller,
   };

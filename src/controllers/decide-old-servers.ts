@@ -25,7 +25,7 @@ export interface OldServers {
 /**
  * Counts the servers of a fleet's old sets that their successors must wait for. `now` is in milliseconds since the epoch.
  *
- * @param spare how far the fleet's autoscaler may still grow it. The user has allowed that many more games to run at once.
+ * @param spare how many more games the user has allowed to run at once, as through an autoscaler's maximum
  */
 export function decideOldServers(servers: readonly GameServer[], spare: number, now: number): OldServers {
   const running = servers.filter((server) => overdueAt(server) > now);

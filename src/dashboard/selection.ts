@@ -6,8 +6,8 @@ import type { EligibilityOf } from "#operations/eligibility.ts";
 import { clausesFor, joinClauses, type SelectorTrace, traceSelectors } from "#rules/allocation/explain.ts";
 import { byWorldClaim, joinRefusal, worldNotFound, worldRequest } from "#rules/allocation/join-world.ts";
 import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
-import { findByPrecedence } from "#rules/allocation/precedence.ts";
-import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { acceptedBy, findByPrecedence } from "#rules/allocation/precedence.ts";
+import { ELIGIBILITY, type Eligibility, isTerminatingMatch } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 
 export interface Selection {
@@ -35,11 +35,12 @@ export function explainSelection(
     return { selectors: traces, ...(refusal ? { refusal: refusal.metadata?.message } : { used: 0, eligibility }) };
   }
   const peers = peersAmong(servers, eligibilityOf);
+  const accepted = acceptedBy(spec, !!spec.waitSeconds);
   const trace = (chosen?: Eligibility): SelectorTrace[] =>
-    traceSelectors(clausesFor(spec, { gates, peers, eligibilityOf, chosen }), servers);
+    traceSelectors(clausesFor(spec, { gates, peers, eligibilityOf, accepted, chosen }), servers);
   const unranked = trace();
   const ranked = selectors.map((selector, position) => ({ position, ...nameTests(selector, spec) }));
-  const found = findByPrecedence(ranked, peers, ({ position }, eligibility) =>
+  const found = findByPrecedence(ranked, peers, accepted, ({ position }, eligibility) =>
     unranked[position]?.matched.some((server) => eligibilityOf(server) === eligibility)
       ? { used: position, eligibility }
       : undefined,
@@ -54,7 +55,7 @@ function peersAmong(servers: readonly GameServer[], eligibilityOf: EligibilityOf
   const ready = inState("Ready");
   const running = [...ready, ...inState("Allocated")];
   const idle = ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.normal);
-  const terminating = servers.filter((server) => eligibilityOf(server) === ELIGIBILITY.nodeTerminating);
+  const terminating = servers.filter((server) => isTerminatingMatch(server, eligibilityOf(server)));
   return {
     withLabel: (key, value) => running.values().filter(({ metadata }) => metadata.labels?.[key] === value),
     idle: () => idle,

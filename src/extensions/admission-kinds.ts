@@ -22,6 +22,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import { awaitExitWarnings } from "#rules/fleet/awaiting-exits.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
+import { safeguardWarnings } from "#rules/fleet/safeguards.ts";
 import { cordonGraceWarnings } from "#rules/gameserver/cordon-grace.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
 import { sdkPortWarnings } from "#rules/pod/sdk-ports.ts";
@@ -150,6 +151,7 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
         return [
           ...gameServerWarnings(fleet.spec.template.spec, "spec.template.spec"),
           ...sdkPortWarnings(fleet.spec.template, "spec.template"),
+          ...safeguardWarnings(fleet),
           ...moveWarnings(fleet),
           ...awaitExitWarnings(fleet),
           ...cordonGraceWarnings(fleet),

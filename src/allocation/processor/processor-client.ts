@@ -147,7 +147,7 @@ export class ProcessorClient implements Runnable {
     for (const [requestId, pending] of this.#queued) {
       this.#queued.delete(requestId);
       this.#sent.set(requestId, pending);
-      const { caller, deadline, dryRun } = pending.call;
+      const { caller, deadline, dryRun, hasAlternative } = pending.call;
       const { remainingMs } = deadline;
       requests.push({
         namespaces: caller.namespaces?.slice(),
@@ -160,6 +160,7 @@ export class ProcessorClient implements Runnable {
         requestId,
         request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },
         dryRun,
+        hasAlternative,
         timeoutMs: Number.isFinite(remainingMs) ? Math.min(Math.max(1, Math.floor(remainingMs)), MAX_TIMEOUT_MS) : 0,
       });
       bytes += pending.bytes;

@@ -176,6 +176,7 @@ class ClientStream {
       nonce,
       server,
       loadId,
+      hasAlternative,
     }: RequestWrapper,
     signal: AbortSignal,
   ): Promise<ResponseWrapper | undefined> {
@@ -186,7 +187,8 @@ class ClientStream {
       const timing = arrivingNow(clock, timeoutMs || undefined);
       const hint = callId ? { id: callId, retryMs, nonce, server, next: undefined, followsOverload: false } : undefined;
       const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer, hint, loadId };
-      const call = newCall(allocation, { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller }, clock);
+      const source = { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller, hasAlternative };
+      const call = newCall(allocation, source, clock);
       const outcome = await allocate(allocation, call);
       const isHandedOver = this.#isFinishing && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
       return isHandedOver ? undefined : wrap(requestId, outcome);

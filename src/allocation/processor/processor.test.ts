@@ -72,6 +72,18 @@ test("the caller's deadline reaches the processor, and an overload error comes b
   expect(timeouts.map((ms) => Math.ceil(ms / 30_000))).toEqual([Number.POSITIVE_INFINITY, 3]);
 });
 
+test("the processor learns whether the caller can try another cluster", async () => {
+  const seen: boolean[] = [];
+  const processor = await openProcessor(async (_, { hasAlternative }) => {
+    seen.push(hasAlternative);
+    return refused(noServer("UnAllocated"));
+  });
+  const allocate = clientOf([processor]);
+  for (const next of ["url", undefined] as const)
+    await allocate({}, { hint: { id: "a", next, followsOverload: false } });
+  expect(seen).toEqual([true, false]);
+});
+
 test("every request field reaches the processor", async () => {
   const matchExpressions = [
     { key: "map", operator: "NotIn", values: ["a"] },

@@ -23,6 +23,11 @@ const FORWARDED_LABEL = "stadion.dev/forwarded";
 /** Beside it, for a call with `followsMatch`. Its value is the call's nonce, or empty. */
 const FOLLOWS_MATCH_LABEL = "stadion.dev/follows-match";
 const GENERATION_LABEL = "stadion.dev/forwarded-generation";
+/** Beside it, for a call with `hasAlternative`. */
+const ALTERNATIVE_LABEL = "stadion.dev/has-alternative";
+
+export const hasForwardedAlternative = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
+  multiClusterSetting?.policySelector?.matchLabels?.[ALTERNATIVE_LABEL] !== undefined;
 
 type Following = Pick<Call, "followsMatch" | "nonce" | "generation">;
 
@@ -51,8 +56,9 @@ export function forwardedRequest(
   namespace: string,
   ageMs = 0,
   pinId?: string,
-  { followsMatch, nonce = "", generation, caller }: Following & Partial<Pick<Call, "caller">> = {},
+  call: Following & Partial<Pick<Call, "caller" | "hasAlternative">> = {},
 ): AllocationRequest {
+  const { followsMatch, nonce = "", generation, caller, hasAlternative } = call;
   const { spec = {} } = allocation;
   const callId = seatingCallOf(spec, caller?.hint);
   const policySelector = {
@@ -62,6 +68,7 @@ export function forwardedRequest(
       ...(callId && { [CALL_ID]: callId }),
       ...(followsMatch && { [FOLLOWS_MATCH_LABEL]: nonce }),
       ...(generation && { [GENERATION_LABEL]: String(generation) }),
+      ...(hasAlternative && { [ALTERNATIVE_LABEL]: "true" }),
     },
   };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>

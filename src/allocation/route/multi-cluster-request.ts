@@ -243,6 +243,7 @@ export class MultiClusterRequest {
     const outcome = await send(this.#allocation, {
       ...this.#call,
       ...alternatives,
+      hasAlternative: this.#call.hasAlternative || alternatives.hasFallback,
       arrived: clock.monotonic(),
       deadline: this.#deadline,
       waitUntil: Deadline.after(clock, waitSeconds * 1000),

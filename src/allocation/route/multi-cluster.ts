@@ -16,7 +16,7 @@ import { type Allocate, allocated, type Outcome, refused, type Step } from "../o
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters, drawFor } from "./decide-clusters.ts";
-import { followingOf, forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
+import { followingOf, forwardedAgeMs, hasForwardedAlternative, isForwarded } from "./forwarded-request.ts";
 import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
@@ -108,6 +108,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     const call = {
       ...received,
       firstArrived: received.firstArrived - forwardedAgeMs(spec),
+      hasAlternative: received.hasAlternative || hasForwardedAlternative(spec),
       ...followingOf(spec),
     };
     if (call.home) return goHome(request, call, local);

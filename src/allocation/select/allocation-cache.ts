@@ -3,7 +3,7 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { Peers } from "#rules/allocation/named-match.ts";
-import { ELIGIBILITY, type Eligibility, REACHABLE } from "#rules/gameserver/eligibility.ts";
+import { type Eligibility, isTerminatingMatch, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { ListedValues } from "./listed-values.ts";
 import { deleteFrom } from "./selector-watches.ts";
@@ -132,7 +132,7 @@ export class AllocationCache {
     const eligibility = this.eligibilityOf(server);
     const exists = this.entryOf(server) === entry;
     const isCandidate = available && REACHABLE.includes(eligibility) && exists;
-    if (exists && eligibility === ELIGIBILITY.nodeTerminating) this.#terminating.add(entry);
+    if (exists && isTerminatingMatch(server, eligibility)) this.#terminating.add(entry);
     else this.#terminating.delete(entry);
     this.hosts.update(entry, exists ? (projected ?? server) : undefined);
     this.#listed?.update(server.metadata.uid, exists ? (projected ?? server) : undefined);

@@ -21,7 +21,7 @@ export function explainTicket(
   selected: Selected | undefined,
   { cache, gates, maxListItems, isLiving }: ExplainContext,
 ): SelectorExplanation[] {
-  const { world, namespace, spec } = ticket;
+  const { world, namespace, spec, accepted } = ticket;
   const servers = cache.serversIn(namespace);
   const host = world && cache.hosts.of(world.id);
   if (host) return explainSelectors([joinClauses(world.key, host.server, !!selected)], servers);
@@ -38,7 +38,7 @@ export function explainTicket(
       matches: (server) => fleetOf(server) !== turn.fleet || turn.matches(server),
     });
   const peers = cache.peersIn(namespace);
-  const context = { gates, maxListItems, peers, eligibilityOf, chosen, extra };
+  const context = { gates, maxListItems, peers, eligibilityOf, accepted, chosen, extra };
   const explanation = explainSelectors(clausesFor(spec, context), servers);
   if (!selected || chosen?.rank !== "LastResort") return explanation;
   const note = { clause: `last resort: ${chosen.reason}`, removed: 0 };

@@ -1,10 +1,11 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { NODES } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { explanationLines } from "#rules/allocation/explain.ts";
+import { OPEN_UNTIL_TERMINATION_ANNOTATION } from "#rules/match/keys.ts";
 import {
   nameOf,
   names,
@@ -14,8 +15,11 @@ import {
   serverOf,
   sharedServer,
 } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { cordon, restore, SPOT_TAINT, setReady, taint } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";
+import { fromRequest } from "../protocol/request.ts";
 import { CandidateIndex } from "./candidate-index.ts";
 
 const on = (nodeName: string, server: GameServer): GameServer => ({
@@ -167,4 +171,55 @@ test("a cordon reindexes only that node's servers, and a heartbeat or an unrelat
   await cordon(client, "node-1");
   await world.settle();
   expect(added.mock.calls.map(([server]) => server.metadata.name)).toEqual(["a"]);
+});
+
+describe("without safeguards, a server on a terminating node", () => {
+  const annotations = { [OPEN_UNTIL_TERMINATION_ANNOTATION]: "true" };
+  const unguarded = (server: GameServer) => ({ ...server, metadata: { ...server.metadata, annotations } });
+  const hint = { id: "call", next: "url", followsOverload: false } as const;
+
+  test("comes after every other last resort", async () => {
+    const { client, allocateMany } = await open([unguarded(serverOf("a")), on("node-2", serverOf("b"))]);
+    await taint(client, "node-1", SPOT_TAINT);
+    await setReady(client, "node-2", "False");
+    expect(await allocateMany(3)).toEqual(["b", "a", "UnAllocated"]);
+  });
+
+  test.each([
+    ["waits", { waitSeconds: 1 }, {}],
+    ["has another URL", {}, { hint }],
+    ["opens a world", { exclusiveKey: "world" }, {}],
+  ])("is not given to a request that %s", async (_, spec, call) => {
+    const { world, client, engine } = await open([unguarded(serverOf("a"))]);
+    await taint(client, "node-1", SPOT_TAINT);
+    await world.settle();
+    const result = await world.until(engine.allocate("default", requestOf({ ...spec, explain: true }), call));
+    expect(nameOf(result)).toBe("UnAllocated");
+    expect(explanationLines(result.explanation ?? [])[0]).toContain("node is in service removed 1");
+  });
+
+  test.each([0, 1])("is reached by its room code, with a wait of %i s", async (waitSeconds) => {
+    const room = unguarded(serverOf("a", { state: "Allocated" }, { room: "r1" }));
+    const { client, allocate } = await open([room, on("node-2", serverOf("b"))]);
+    await taint(client, "node-1", SPOT_TAINT);
+    const selectors = [{ gameServerState: "Allocated", matchLabels: { room: "r1" } }, { gameServerState: "Ready" }];
+    expect(await allocate(requestOf({ selectors, waitSeconds }))).toBe("a");
+  });
+
+  test("is taken only in the last cluster that a request tries", async () => {
+    const { world, client, endpoint, send } = await openFakeClusters(["near", "local", "far"]);
+    await new Nodes(client).add("node-1");
+    await world.make(unguarded(serverOf("a")));
+    await taint(client, "node-1", SPOT_TAINT);
+    await world.settle();
+    endpoint("near").behavior = "empty";
+    expect((await send()).outcome).toBe("far");
+    // This cluster now gets what the first and the last one were sent.
+    const outcomes = [];
+    for (const { request } of [...endpoint("near").calls, ...endpoint("far").calls]) {
+      const multiClusterSetting = { ...fromRequest(request, gates).spec?.multiClusterSetting, enabled: false };
+      outcomes.push((await send({ multiClusterSetting })).status?.state);
+    }
+    expect(outcomes).toEqual(["UnAllocated", "Allocated"]);
+  });
 });

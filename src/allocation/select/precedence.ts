@@ -3,7 +3,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { mayOpenWorld } from "#rules/allocation/named-match.ts";
 import { type Find, findByPrecedence, findByTier } from "#rules/allocation/precedence.ts";
-import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
+import { ELIGIBILITY, type Eligibility, isTerminatingMatch, LEAVING } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
@@ -18,9 +18,14 @@ export interface Selected {
 }
 
 /** Whether the server's eligibility lets the request have it. */
-export function mayReach({ namespace, selectors }: Ticket, server: GameServer, cache: AllocationCache): boolean {
+export function mayReach(
+  { namespace, selectors, accepted }: Ticket,
+  server: GameServer,
+  cache: AllocationCache,
+): boolean {
   const eligibility = cache.eligibilityOf(server);
-  if (eligibility !== ELIGIBILITY.nodeTerminating) return eligibility.rank !== "Never";
+  if (accepted.includes(eligibility)) return true;
+  if (!isTerminatingMatch(server, eligibility)) return false;
   return selectors.some((each) => each.matches(server) && each.namesTerminatingMatch(cache.peersIn(namespace)));
 }
 
@@ -30,10 +35,10 @@ export function selectServer(
   weights: VersionWeights,
   find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
-  const { namespace, selectors: all, world, spec } = ticket;
+  const { namespace, selectors: all, world, spec, accepted } = ticket;
   const peers = cache.peersIn(namespace);
   const selectors = world ? all.filter(({ source }) => mayOpenWorld(source, spec, peers)) : all;
-  return findByPrecedence(selectors, peers, find, ({ server }, selector, eligibility) => {
+  return findByPrecedence(selectors, peers, accepted, find, ({ server }, selector, eligibility) => {
     const turn = weights.otherTurn(ticket, server);
     return turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);
   });

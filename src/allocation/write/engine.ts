@@ -10,6 +10,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { worldRequest } from "#rules/allocation/join-world.ts";
 import { withoutParameters } from "#rules/allocation/parameters.ts";
+import { acceptedBy } from "#rules/allocation/precedence.ts";
 import { type AllocationResult, allocationResponse, type ServerResult } from "#rules/allocation/response.ts";
 import { allocationWeight, eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -252,6 +253,7 @@ export class AllocationEngine {
       spec,
       call,
       selectors,
+      accepted: acceptedBy(spec, call.hasAlternative),
       world: key ? { id: worldId(namespace, key), ...worldRequest(key, spec, gates, maxListItems) } : undefined,
       keys: [],
       calls: 1,

@@ -111,10 +111,10 @@ export class TicketQueue {
   }
 
   #groupOf(ticket: Ticket): Group {
-    const { namespace, selectors, waits, hasWaited = false, unfit, sequence } = ticket;
+    const { namespace, selectors, accepted, waits, hasWaited = false, unfit, sequence } = ticket;
     const key = unfit
       ? `${sequence}`
-      : `${namespace}/${waits}/${hasWaited}/${selectors.map((each) => each.selectorKey)}${worldKey(ticket)}`;
+      : `${namespace}/${waits}/${hasWaited}/${accepted.length}/${selectors.map((each) => each.selectorKey)}${worldKey(ticket)}`;
     return this.#groups.getOrInsertComputed(key, () => {
       const wake = (): void => {
         if (group.need !== "dispatch") this.#update(group, () => Object.assign(group, { need: "dispatch" }));

@@ -4,6 +4,7 @@ import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { canOpen } from "#rules/allocation/decide-world.ts";
 import type { WorldRequest } from "#rules/allocation/join-world.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import type { Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
@@ -22,6 +23,8 @@ export interface World extends WorldRequest {
 /** An allocation request in the engine. */
 export interface Ticket extends Job, Requester {
   readonly selectors: readonly CompiledSelector[];
+  /** From `acceptedBy`. */
+  readonly accepted: readonly Eligibility[];
   readonly world?: World | undefined;
   /** In the order in which they are recorded. */
   keys: readonly Key[];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { avoidNode, nodePreference, tolerates } from "./node-affinity.ts";
+import { avoidNodes, nodePreference, tolerates } from "./node-affinity.ts";
 
 test.each([
   ["Gt", "950", true],
@@ -16,7 +16,7 @@ test.each([
 test("a Pod that avoids a node prefers every other one, and among those keeps its own preference", () => {
   const preference = { matchExpressions: [{ key: "zone", operator: "In", values: ["a"] }] };
   const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 50, preference }] } };
-  const spec = avoidNode({ containers: [], affinity }, "vacated");
+  const spec = avoidNodes({ containers: [], affinity }, ["vacated"]);
   const score = (name: string, zone: string) =>
     nodePreference(
       { apiVersion: "v1", kind: "Pod", metadata: {}, spec },

@@ -112,11 +112,12 @@ export function tolerates(tolerations: readonly Toleration[], taint: Taint): boo
 export const barringTaint = (tolerations: readonly Toleration[], node: Node): Taint | undefined =>
   node.spec?.taints?.find((taint) => taint.effect !== "PreferNoSchedule" && !tolerates(tolerations, taint));
 
-/** Makes the scheduler prefer every other node. The Pod can still run on this one if it fits nowhere else. */
-export function avoidNode(spec: PodSpec, node: string): PodSpec {
+/** Makes the scheduler prefer every other node. The Pod can still run on one of these if it fits nowhere else. */
+export function avoidNodes(spec: PodSpec, nodes: readonly string[]): PodSpec {
   const { nodeAffinity } = affinityOf({ spec });
   const own = nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
-  const elsewhere = { matchFields: [{ key: "metadata.name", operator: "NotIn", values: [node] }] };
+  // Kubernetes allows only one value for a field.
+  const elsewhere = { matchFields: nodes.map((node) => ({ key: "metadata.name", operator: "NotIn", values: [node] })) };
   // Karpenter reads only the expressions of the heaviest term, so that term repeats the Pod's own first choice.
   const matchExpressions = own.toSorted((a, b) => b.weight - a.weight)[0]?.preference.matchExpressions;
   const added = matchExpressions

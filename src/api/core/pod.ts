@@ -124,6 +124,7 @@ export interface PodSpec {
   readonly os?: { readonly name: string };
   readonly nodeName?: string;
   readonly nodeSelector?: Readonly<Record<string, string>>;
+  readonly topologySpreadConstraints?: readonly object[];
   readonly affinity?: {
     readonly nodeAffinity?: Readonly<Record<string, unknown>>;
     readonly podAffinity?: {

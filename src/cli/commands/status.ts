@@ -232,7 +232,7 @@ function printReport({ terminal, kubernetes, commandPrefix }: Session, report: R
     const canUndo = isDrained || cause === "cordoned";
     const undo = `${commandPrefix} drain${kubernetes ? ` ${name}` : ""} --undo`;
     terminal.out(
-      `Node ${name} ${state}${terminating ? " and refuses allocations" : ""}${deadline ? `, deadline ${deadline}` : ""}${canUndo ? `. To undo: ${undo}` : ""}`,
+      `Node ${name} ${state}${isDrained ? " and refuses allocations" : ""}${deadline ? `, deadline ${deadline}` : ""}${canUndo ? `. To undo: ${undo}` : ""}`,
     );
   }
   if (report.pendingUpgrade && nodeAgent?.pid)

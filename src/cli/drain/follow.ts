@@ -9,6 +9,7 @@ import { isRejected, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
+import { isOpenUntilTermination } from "#rules/gameserver/eligibility.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
@@ -128,7 +129,7 @@ async function readReport({ client, clock }: Context, name: string, servers: Ser
   const idle = live
     .filter(isDeletable)
     .map((server) => ({ ...listed(server), moving: server.metadata.annotations?.[REPLACE_ANNOTATION] !== undefined }));
-  const refusesAllocations = departure?.terminating ?? true;
+  const refusesAllocations = !departure || (departure.terminating && !live.some(isOpenUntilTermination));
   const drained = matches.length === 0 && (refusesAllocations || idle.length === 0);
   return { node: name, drained, refusesAllocations, matches, idle };
 }

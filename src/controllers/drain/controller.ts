@@ -7,8 +7,9 @@ import type { Client } from "#kube/client.ts";
 import { type Controller, createController } from "#kube/runtime/controller.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { allowsMoves, type MoveReason } from "#rules/fleet/moving-servers.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { cordonGraceMs, cordonGraceStart, withCordonGrace } from "#rules/gameserver/cordon-grace.ts";
-import { isOnlyCordoned, type NodeTaints } from "#rules/gameserver/leaving-node.ts";
+import { isOnlyCordoned, type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -30,6 +31,10 @@ export interface DrainOptions {
   readonly metrics?: WorkQueueMetrics;
   readonly workers: number;
 }
+
+/** What a Fleet or set declares about drains, for comparison. */
+const settingsOf = (owner: KubeObject): string =>
+  [allowsMoves(owner), cordonGraceMs(owner), safeguardsOf(owner).refusesTerminatingNodes].join();
 
 /**
  * Warns the servers in use on leaving nodes, and marks the idle ones for the set controller to replace. Undoes both when a node
@@ -56,10 +61,14 @@ export function createDrainController(options: DrainOptions): Controller {
     return leftMs > 0 && leftMs < Infinity ? leftMs : undefined;
   };
   const decide = (server: GameServer, now: number): GameServer => {
-    const node = server.status?.nodeName ?? "";
+    const name = server.status?.nodeName ?? "";
+    const node = nodes.lister.get(name);
     // A deleted node has not returned, so its servers keep their annotations.
-    if (!nodes.lister.get(node)) return server;
-    const drained = decideDrain({ server, departure: leaving.departureOf(node), move: moveOf(server) });
+    if (!node) return server;
+    const departure = leaving.departureOf(name);
+    const isTerminating = !!departure && nodeAvailability(node, options.taints) === "Terminating";
+    const staysOpen = isTerminating && !safeguardsOf(ownerOf(server)).refusesTerminatingNodes;
+    const drained = decideDrain({ server, departure, move: moveOf(server), staysOpen });
     const wanted = decideLostStreams(drained, ownerOf);
     return isBeingDeleted(server) || isTerminal(server) ? wanted : withCordonGrace(wanted, graceMsOf(server), now);
   };
@@ -99,7 +108,7 @@ export function createDrainController(options: DrainOptions): Controller {
     considerNode(name);
   };
   const observeOwner = (owner: KubeObject, old?: KubeObject): void => {
-    if (old && allowsMoves(owner) === allowsMoves(old) && cordonGraceMs(owner) === cordonGraceMs(old)) return;
+    if (old && settingsOf(owner) === settingsOf(old)) return;
     for (const server of serversOf(owner, informers)) consider(server);
   };
 

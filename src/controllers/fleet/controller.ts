@@ -8,6 +8,7 @@ import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -164,7 +165,8 @@ class FleetReconciler {
     }
     const awaited = fleet.spec.strategy?.type === "Recreate" ? plan.old : [];
     const mayOverlap = awaited.length > 0 && !keepsFiles && !alwaysAwaitsExits(fleet);
-    const maxReplicas = (mayOverlap && autoscaling?.maxReplicas()) || 0;
+    const { awaitsExits } = safeguardsOf(fleet);
+    const maxReplicas = (mayOverlap && (awaitsExits ? autoscaling?.maxReplicas() : Infinity)) || 0;
     const stopping = decideOldServers(
       awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
       Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),

@@ -35,6 +35,7 @@ interface View {
   readonly waiting: string | undefined;
   /** An old set carries the fleet, or still has or requests servers that are not in use. */
   readonly rolling: boolean;
+  readonly isCarried: boolean;
   readonly busyInOld: number;
 }
 
@@ -55,6 +56,7 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
     carrierTrouble: troubleOf(carrier) ?? waitingOf(carrier),
     waiting: waitingOf(current),
     rolling: carrier !== undefined || inOld.some(({ spec, replicas, busy }) => spec > busy || replicas > busy),
+    isCarried: carrier !== undefined,
     busyInOld: sum(inOld, ({ busy }) => busy),
   };
   const states = {
@@ -118,11 +120,13 @@ function rolloutBlocked({
   rollout: { abort },
   trouble,
   rolling,
+  isCarried,
   busyInOld,
 }: View): FleetConditionState<"RolloutBlocked"> {
   if (abort) return { status: "True", reason: "Aborted", message: `${abort.message}; keeping the old servers` };
+  const kept = isCarried ? "the old servers" : "the old servers that remain";
   if (rolling && trouble !== undefined)
-    return { status: "True", reason: "NewServersNotReady", message: `${trouble}; keeping the old servers` };
+    return { status: "True", reason: "NewServersNotReady", message: `${trouble}; keeping ${kept}` };
   if (!rolling && busyInOld > 0)
     return {
       status: "True",

@@ -5,6 +5,7 @@ import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { lacksNodes, startProblemWith } from "#rules/fleet/diagnose.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { describeProblem } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
@@ -133,7 +134,7 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
   return {
     trouble,
     shortage: shortageOf(current, fits),
-    isDraining: drainMs > 0,
+    isDraining: drainMs > 0 && safeguardsOf(fleet).keepsServersInDrains,
     stuck: observation.stuck,
     stranded: observation.stranded,
     isEvacuating: observation.isEvacuating,

@@ -4,6 +4,7 @@ import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rol
 import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
 import { matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
 import { earlierRevisionOf, earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
 import { replicaCounts } from "./decide-shrink.ts";
@@ -60,7 +61,7 @@ export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now
   if (change === "Release" && fleet.spec.strategy?.canary) rollout = { ...rollout, canary: { step: 0 } };
   if (change !== "Held") rollout = { ...rollout, templateHash: hash };
 
-  const keepsFallback = fleet.spec.strategy?.type !== "Recreate" || rollout.abort !== undefined;
+  const keepsFallback = safeguardsOf(fleet).fallsBack || rollout.abort !== undefined;
   const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
   return { change, current, old, fallback, rollout: withRoles(rollout, current, old, fallback) };
 }
@@ -118,7 +119,7 @@ function superseded(
   next = withOutcome(next, previous, { revision, outcome, matches, ...(wasStable && { wasStable }) });
   // An undone build that carries the next release is stable again.
   const stable = named(sets, next.stableGameServerSet);
-  const isCarrier = stable && restored === undefined && fleet.spec.strategy?.type !== "Recreate";
+  const isCarrier = stable && restored === undefined && safeguardsOf(fleet).fallsBack;
   if (!isCarrier || outcomeOf(next, next.stableRevision) === "Blocked") return next;
   return withOutcome(next, stable, { revision: next.stableRevision ?? 0, outcome: "Stable" });
 }
@@ -140,18 +141,18 @@ function finalOutcome(
 
 /** True if a revision that has counted as stable does not work after all. */
 function isDisproved(
-  { spec }: Fleet,
+  fleet: Fleet,
   { revision, stableRevision, restoredRevision, phase, earlierRevisions }: RolloutStatus,
   set: GameServerSet | undefined,
   fallback: GameServerSet | undefined,
 ): boolean {
   if (restoredRevision !== undefined && phase !== "Complete" && failsToStart(set)) return true;
   const isComplete = revision === stableRevision;
-  const isRecreate = spec.strategy?.type === "Recreate";
+  const { fallsBack } = safeguardsOf(fleet);
   const isFirst = !earlierRevisions?.some(({ outcome }) => outcome === "Stable" || outcome === "Undone");
   // Neither had a probation. Once a rollout is complete, servers that cannot start point to an outage or a quota.
-  if (isComplete) return (isRecreate || isFirst) && failsAfterReady(set);
-  if (isRecreate) return !!failureOf(set);
+  if (isComplete) return (!fallsBack || isFirst) && failsAfterReady(set);
+  if (!fallsBack) return !!failureOf(set);
   if (phase !== "Blocked" && !failureOf(set)) return false;
   // One server is enough to pass the probation, so a build that then stalls must have taken over most of the fleet.
   const { replicas, busy } = replicaCounts(fallback);

@@ -3,6 +3,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
@@ -67,7 +68,8 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
   // A fallback that is rejected serves again if its replacement fails.
   const spared = rules.isRejected || !rejectsFallback(rollout) ? fallback : undefined;
-  const rejected = old.filter((set) => isRejected(rollout, set) && set !== spared);
+  const { rejectsBuilds } = safeguardsOf(fleet);
+  const rejected = old.filter((set) => rejectsBuilds && isRejected(rollout, set) && set !== spared);
   const sizing = decideSizing(stage, snapshot, rejected);
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
   const makingRoom = decideMakingRoom({ ...snapshot, sizing }, observation, now);

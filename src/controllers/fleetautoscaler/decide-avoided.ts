@@ -41,6 +41,9 @@ export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly 
       !isBeingDeleted(server),
   );
 
+/** Idle servers of these kinds are replaced, unless their fleet has opted out. */
+const MOVABLE: readonly Eligibility[] = [...LEAVING, ELIGIBILITY.openUntilTermination, ELIGIBILITY.nodeUnavailable];
+
 /**
  * The avoided Ready servers that nothing is going to replace, so that the fleet must grow to have its buffer elsewhere.
  * Growing for the others would replace them twice.
@@ -51,7 +54,7 @@ export function strandedServers(view: FleetView): readonly GameServer[] {
   return avoidedServers(view).filter((server) => {
     if (server.status?.state !== "Ready" || server.metadata.annotations?.[REPLACE_ANNOTATION]) return false;
     const eligibility = eligibilityOf?.(server);
-    const wouldMove = LEAVING.some((each) => each === eligibility) || eligibility === ELIGIBILITY.nodeUnavailable;
+    const wouldMove = MOVABLE.some((each) => each === eligibility);
     return wouldMove ? !allowsMoves(fleet) : eligibility === ELIGIBILITY.nodeNotReady;
   });
 }

@@ -10,6 +10,7 @@ import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
 import { type FailedStart, type PodEvidence, podEvidence, stuckAfter, timeLeft } from "#rules/fleet/start-problems.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
@@ -17,11 +18,13 @@ import { restartsSlowly, runStart, SLOW_RESTART } from "#rules/gameserver/reuse.
 import { endedWithNode, heldUpBy } from "#rules/gameserver/why-not-ready.ts";
 import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
+import { mayAvoidNodes } from "#rules/pod/avoided-nodes.ts";
 import { decidePredecessors } from "../decide-old-servers.ts";
 import { forEachConcurrently } from "../for-each-concurrently.ts";
 import { BY_NODE, BY_OWNER } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { neededReplicas, SHORT_DELAY_MS } from "./back-off.ts";
+import { BadNodes } from "./bad-nodes.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
 import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
@@ -40,6 +43,7 @@ interface Memory {
   readonly failures: StartFailures;
   /** For the servers that replace marked ones. */
   readonly replacementFailures: StartFailures;
+  readonly badNodes: BadNodes;
   readonly pacer: PassPacer;
   readonly tests: TestRuns;
   readonly hold: ReplacementHold;
@@ -178,6 +182,7 @@ class SetReconciler {
     const fleet = this.#fleetOf(set);
     const fleetSets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "");
     failures.needed = neededReplicas(set, fleet, fleetSets);
+    failures.backsOff = safeguardsOf(fleet ?? set).backsOff;
     const failure = failures.observe(regular, now, isExempt);
     if (failure) {
       const { server, calledReady } = failure;
@@ -288,11 +293,12 @@ class SetReconciler {
     const [failures, isTracked] = items[0] ? [memory.replacementFailures, isReplacement] : [memory.failures, isRegular];
     const [now, began] = [clock.now(), clock.monotonic()];
     const errors: unknown[] = [];
+    const avoids = safeguardsOf(this.#fleetOf(set) ?? set).avoidsBadNodes && mayAvoidNodes(set);
     failures.onCreating(items.length, now);
     await forEachConcurrently(
       limits.creationParallelism,
       items,
-      (marked) => memory.requests.create(set, testSeconds, marked),
+      (marked) => memory.requests.create(set, testSeconds, marked, avoids ? memory.badNodes.next(now) : []),
       errors,
     );
     failures.track(this.#servers.ownedBy(set).filter(isTracked), now);
@@ -318,10 +324,12 @@ class SetReconciler {
     let memory = this.#memory.get(key);
     if (!memory) {
       const requests = new ServerRequests(this.#options, this.#servers);
+      const badNodes = new BadNodes();
       memory = {
         requests,
-        failures: new StartFailures(),
-        replacementFailures: new StartFailures(),
+        badNodes,
+        failures: new StartFailures(badNodes),
+        replacementFailures: new StartFailures(badNodes),
         tests: new TestRuns(),
         hold: new ReplacementHold(),
         pacer: new PassPacer(this.#options.clock),

@@ -9,7 +9,7 @@ import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
-import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
+import { AVOIDED_NODES_ANNOTATION, TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { OwnWrites } from "../own-writes.ts";
@@ -43,12 +43,18 @@ export class ServerRequests {
   }
 
   /** The name is generated here, so that a retry cannot create a second server. */
-  async create(set: GameServerSet, testSeconds: number | undefined, replaced?: GameServer): Promise<void> {
+  async create(
+    set: GameServerSet,
+    testSeconds: number | undefined,
+    replaced: GameServer | undefined,
+    avoidedNodes: readonly string[],
+  ): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
     const plain = withTestRun(gameServerFromSet(set, name), testSeconds);
     const server = restartsSlowly(set) ? transition(plain, { type: "MarkLastRun", reason: SLOW_RESTART }) : plain;
-    const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
+    const linked = annotated(server, REPLACES_ANNOTATION, replaced?.metadata.name);
+    const wanted = annotated(linked, AVOIDED_NODES_ANNOTATION, avoidedNodes.join() || undefined);
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));
     } catch (error) {

@@ -5,6 +5,7 @@ import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { isDisconnected } from "#rules/gameserver/sdk-streams.ts";
 import { BackOff } from "./back-off.ts";
+import type { BadNodes } from "./bad-nodes.ts";
 import { type Life, ShortLives } from "./short-lives.ts";
 
 const FIRST_REJECTION_DELAY_MS = 1_000;
@@ -51,6 +52,8 @@ interface FailedServer extends StartFailure {
 export class StartFailures {
   /** How many of these servers players need. See `neededReplicas`. */
   needed = 0;
+  /** If false, failed starts are only reported. Rejected creations are still delayed. */
+  backsOff = true;
   #round = 0;
   /** Undefined unless a start has failed since the last successful one. */
   #backOff: BackOff | undefined;
@@ -66,6 +69,12 @@ export class StartFailures {
   /** The final state of servers deleted since the last `observe`. */
   #deleted: GameServer[] = [];
   readonly #shortLives = new ShortLives();
+  readonly #badNodes: BadNodes | undefined;
+
+  /** `badNodes` is told where starts fail and succeed. */
+  constructor(badNodes?: BadNodes) {
+    this.#badNodes = badNodes;
+  }
 
   /**
    * Checks all servers of the set and returns the failure that began a new round, if any. `isExempt` excludes servers
@@ -93,7 +102,11 @@ export class StartFailures {
       this.#backOff ??= new BackOff();
       this.#backOff.onFailedRound(failure.calledReady && isShutdown(failure.server), this.needed, now);
     }
-    for (const { tracked } of failed) this.#backOff?.onFailed(now - tracked.since);
+    for (const { server, calledReady, tracked } of failed) {
+      const lifeMs = now - tracked.since;
+      this.#backOff?.onFailed(lifeMs);
+      this.#badNodes?.onFailed(server, { at: now, lifeMs, calledReady });
+    }
     return failure;
   }
 
@@ -131,6 +144,7 @@ export class StartFailures {
     if (wasRepeating) this.#resetFailures();
     if (tracked.start !== "starting") return;
     tracked.start = "calledReady";
+    if (tracked.run === 1) this.#badNodes?.onReady(server);
     if (!this.#failedAfterReady) this.#resetFailures();
   }
 
@@ -154,7 +168,7 @@ export class StartFailures {
 
   /** The current delay between attempts; undefined unless starts are failing. */
   get pauseMs(): number | undefined {
-    return this.#backOff?.delayMs(this.needed);
+    return this.#backOff && (this.#pace?.delayMs(this.needed) ?? 0);
   }
 
   /** Failed rounds since the last successful start. */
@@ -185,20 +199,20 @@ export class StartFailures {
 
   /** Milliseconds until servers may be created again. */
   delay(now: number): number {
-    return Math.max(this.#backOff?.timeLeft(this.needed, now) ?? 0, this.#notBefore - now);
+    return Math.max(this.#pace?.timeLeft(this.needed, now) ?? 0, this.#notBefore - now);
   }
 
   /** How many servers may be created now. */
   budget(now: number): number {
     if (this.delay(now) > 0) return 0;
-    const budget = this.#backOff?.budget(this.needed, this.#undecidedAges(now)) ?? Infinity;
+    const budget = this.#pace?.budget(this.needed, this.#undecidedAges(now)) ?? Infinity;
     return this.#rejections > 0 ? Math.min(1, budget) : budget;
   }
 
   /** Milliseconds until time alone can raise the budget; undefined if it cannot. */
   retryAfter(now: number): number | undefined {
     // The oldest server is the first.
-    return this.delay(now) || this.#backOff?.attempts(this.#undecidedAges(now))[0];
+    return this.delay(now) || this.#pace?.attempts(this.#undecidedAges(now))[0];
   }
 
   /** Milliseconds until a Ready server becomes stable and resets the delay; undefined if none will. */
@@ -211,6 +225,11 @@ export class StartFailures {
       return this.#shortLives.endsAfter(tracked.life, now) ?? [];
     });
     return waits.length === 0 ? undefined : Math.max(0, Math.min(...waits));
+  }
+
+  /** The back-off, if it limits creations. */
+  get #pace(): BackOff | undefined {
+    return this.backsOff ? this.#backOff : undefined;
   }
 
   /** The ages of the servers whose start may still fail in the way that the others did. */

@@ -11,7 +11,8 @@ import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { diagnoseFleet, lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
-import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { isOpenUntilTermination } from "#rules/gameserver/eligibility.ts";
+import { isUnreachable, MAINTENANCE_TAINT, nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { type BadNode, type NodeVerdict, nodeToBlame } from "./decide-bad-nodes.ts";
 
 export interface FleetFacts {
@@ -86,6 +87,7 @@ function lostNodes(
   const own = nodes.filter((node) => used.has(nameOf(node)));
   const hasNoOther = suitable.length > 0 && suitable.every(isOut);
   const fitsNowhereElse = own.length > 0 && own.every(isOut) && sets.some(lacksNodes);
+  if (allocatable.length > 0 && allocatable.every(isOpenUntilTermination)) return onlyTerminating(fleet);
   if (!hasNoOther && !fitsNowhereElse && (stranded.length === 0 || allocatable.length > 0)) return undefined;
   const out = hasNoOther ? suitable : own.filter(isOut);
   const leaving = out.filter((node) => nodeDeparture(node));
@@ -100,13 +102,21 @@ function lostNodes(
   return drain(leaving, isLocal);
 }
 
+const onlyTerminating = (fleet: Fleet): Finding => ({
+  reason: "Drain",
+  subject: subjectOf(fleet),
+  message: `The Ready servers of fleet ${nameOf(fleet)} are on terminating nodes. Only requests that can neither wait nor fail over get them.`,
+  advice: "Let the fleet grow on other nodes. To see the nodes",
+  command: "get nodes",
+});
+
 export function drain(leaving: readonly Node[], isLocal: boolean): Finding {
   const names = leaving.map(nameOf);
   const undoable = leaving.find((node) =>
     ["cordoned", `taint ${MAINTENANCE_TAINT}`].includes(nodeDeparture(node)?.cause ?? ""),
   );
   const subject = isLocal ? "This host is" : names.length === 1 ? `Node ${names[0]} is` : `Nodes ${listed(names)} are`;
-  const refuses = leaving.every((node) => nodeDeparture(node)?.terminating);
+  const refuses = leaving.every((node) => nodeAvailability(node) === "Unavailable");
   const effect = refuses ? "No match starts there, even on a Ready server" : "No new server starts there";
   return {
     reason: "Drain",

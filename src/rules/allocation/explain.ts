@@ -8,7 +8,7 @@ import type {
   SelectorExplanation,
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
+import { ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
@@ -29,6 +29,8 @@ export interface ClauseContext {
   readonly maxListItems?: number | undefined;
   readonly peers: Peers;
   readonly eligibilityOf: (server: GameServer) => Eligibility;
+  /** From `acceptedBy`. */
+  readonly accepted: readonly Eligibility[];
   /** That of the server that the request gets, if it is known. */
   readonly chosen: Eligibility | undefined;
   /** Applied last. */
@@ -37,7 +39,7 @@ export interface ClauseContext {
 
 /** The conditions of each selector, for a request that joins no running world. */
 export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContext): IteratorObject<Clauses> {
-  const { gates, maxListItems, peers, eligibilityOf, chosen, extra = [] } = context;
+  const { gates, maxListItems, peers, eligibilityOf, accepted, chosen, extra = [] } = context;
   const excluded = new Set(spec.excludeServers);
   const ofRequest: Clause[] = [
     ...seatClauses(spec, maxListItems),
@@ -45,7 +47,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
   ];
   return (spec.selectors ?? []).values().map((selector) => {
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
-    const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : ALLOCATABLE;
+    const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : accepted;
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
@@ -77,7 +79,7 @@ const when = (applies: boolean, clause: string, matches: Clause["matches"]): Cla
 /** The condition that each eligibility fails, from worst to best. */
 const CONDITIONS: readonly (readonly [readonly Eligibility[], string])[] = [
   [[ELIGIBILITY.deleting], "not being deleted"],
-  [[ELIGIBILITY.nodeUnavailable, ELIGIBILITY.nodeTerminating], "node is in service"],
+  [[ELIGIBILITY.nodeUnavailable, ELIGIBILITY.nodeTerminating, ELIGIBILITY.openUntilTermination], "node is in service"],
   [[ELIGIBILITY.disconnected, ELIGIBILITY.keptDisconnected], "SDK streams are open"],
   [[ELIGIBILITY.expiring], "lifetime is not ending"],
   [[ELIGIBILITY.rejected], "version is not rejected"],

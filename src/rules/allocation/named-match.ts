@@ -18,7 +18,7 @@ export interface Peers {
   withLabel(key: string, value: string): IteratorObject<GameServer>;
   /** Ready servers, which show what a server has before any match. One of each fleet is enough. */
   idle(): readonly GameServer[];
-  /** The matches on terminating nodes, which `withLabel` leaves out. */
+  /** The matches on terminating nodes. `withLabel` has only those of fleets without safeguards. */
   terminating(): IteratorObject<GameServer>;
 }
 
@@ -99,7 +99,9 @@ function isTerminatingMember(member: Name, spec: GameServerAllocationSpec, peers
 function isTerminatingLabel([key, value]: Name, spec: GameServerAllocationSpec, peers: Peers): boolean {
   const [server, other] = peers.terminating().filter(({ metadata }) => own(metadata.labels, key) === value);
   if (!server) return false;
-  return key === MATCH_LABEL || (!other && !selectsReadyBy(spec, key) && !!peers.withLabel(key, value).next().done);
+  if (key === MATCH_LABEL) return true;
+  const isSame = ({ metadata }: GameServer): boolean => metadata.uid === server.metadata.uid;
+  return !other && !selectsReadyBy(spec, key) && peers.withLabel(key, value).every(isSame);
 }
 
 /**

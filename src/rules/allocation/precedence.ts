@@ -1,4 +1,5 @@
 /** The order in which a request's selectors and the servers' eligibility decide. */
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
 import type { NameTests, Peers } from "./named-match.ts";
 
@@ -14,19 +15,32 @@ const TIERS: readonly (readonly Eligibility[])[] = [
   ...ALLOCATABLE.filter((each) => !NORMAL.includes(each) && !LEAVING.includes(each)).map((each) => [each]),
 ];
 
-/** Follows `findByTier`, except that a named match is taken wherever it runs. `reconsider` may replace any other result. */
+const LASTING: readonly Eligibility[] = ALLOCATABLE.filter((each) => each !== ELIGIBILITY.openUntilTermination);
+
+/**
+ * The servers that a request may get without naming their match. `hasAlternative`: it can wait, or try another cluster. A world
+ * never opens on a terminating node, where nobody could join it.
+ */
+export const acceptedBy = (spec: GameServerAllocationSpec, hasAlternative: boolean): readonly Eligibility[] =>
+  hasAlternative || spec.exclusiveKey ? LASTING : ALLOCATABLE;
+
+/**
+ * Follows `findByTier`, except that a named match is taken wherever it runs. `accepted` is from `acceptedBy`. `reconsider` may
+ * replace any other result.
+ */
 export function findByPrecedence<Selector extends NameTests, Found>(
   selectors: readonly Selector[],
   peers: Peers,
+  accepted: readonly Eligibility[],
   find: Find<Selector, Found>,
   reconsider?: (found: Found, selector: Selector, eligibility: Eligibility) => Found | undefined,
 ): Found | undefined {
   return findByTier(selectors, (selector, eligibility) => {
     if (eligibility === ELIGIBILITY.normal) {
       if (selector.namesTerminatingMatch(peers)) return findFirst(selector, REACHABLE, find);
-      if (selector.namesMatch(peers)) return findFirst(selector, ALLOCATABLE, find);
+      if (selector.namesMatch(peers)) return findFirst(selector, accepted, find);
     }
-    const found = find(selector, eligibility);
+    const found = accepted.includes(eligibility) ? find(selector, eligibility) : undefined;
     return found && (reconsider?.(found, selector, eligibility) ?? found);
   });
 }

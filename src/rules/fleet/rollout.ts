@@ -9,6 +9,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { timeText } from "#api/meta/time.ts";
+import { safeguardsOf } from "./safeguards.ts";
 
 /** On a Fleet, and copied to its current revision: why the template changed. */
 export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
@@ -183,10 +184,13 @@ export const restartPatch = (now: number): JsonObject => ({
 export type RolloutRequest = "promote" | "promote-full" | "abort";
 
 /** Why the request would have no effect now; undefined if it would have one. */
-export function whyNotApplicable({ status }: Fleet, request: RolloutRequest): string | undefined {
+export function whyNotApplicable(fleet: Fleet, request: RolloutRequest): string | undefined {
+  const { status } = fleet;
   const { revision, stableRevision, abort } = status?.rollout ?? {};
   if (request !== "abort") return abort || isInCanary(status?.rollout ?? {}) ? undefined : "no canary is in progress";
   if (abort) return "the rollout is already aborted";
+  if (stableRevision === undefined && !safeguardsOf(fleet).rejectsBuilds)
+    return "a fleet without safeguards keeps no revision to fall back on; undo the rollout instead";
   if (stableRevision === undefined) return "there is no working revision to return to";
   return stableRevision === revision ? "no rollout is in progress" : undefined;
 }

@@ -26,14 +26,13 @@ const TOO_SLOW = `servers are taking longer than ${STUCK_MS / 1000} s to become 
 /** Stays true for as long as the problem lasts, so it suits events and the fleet's status. */
 export function describeProblem(problem: StartProblem): string {
   if (problem.reason === "ServersStuck") return `${withServer(problem)}; ${TOO_SLOW}`;
-  return `${withServer(problem)}${isFailedStart(problem) ? "; retrying with back-off" : ""}`;
+  if (!isFailedStart(problem)) return withServer(problem);
+  return `${withServer(problem)}; retrying ${problem.retrySeconds === 0 ? "at once" : "with back-off"}`;
 }
 
 /** Has the current delay, if there is one. */
 export const describeRetry = (problem: StartProblem): string =>
-  problem.retrySeconds === undefined
-    ? describeProblem(problem)
-    : `${withServer(problem)}; retrying every ${problem.retrySeconds} s`;
+  problem.retrySeconds ? `${withServer(problem)}; retrying every ${problem.retrySeconds} s` : describeProblem(problem);
 
 export interface StartCounts {
   readonly wanted: number;
@@ -53,18 +52,18 @@ export function describeUnavailable(problem: StartProblem, counts: StartCounts):
 }
 
 const COUNTS = /; \d+ of \d+ servers [^;]*$/;
-const RETRY = /; servers are failing [^;]*; retrying (?:one server )?every (\d+) s$/;
+const RETRY = /; servers are failing [^;]*; retrying (?:at once|(?:one server )?every (\d+) s)$/;
 
 /** Controllers up to 0.3 store no `startProblems`, and an outdated CRD drops them. A message in another form is kept whole. */
 export function problemsInConditions({ metadata, status }: GameServerSet): StartProblem[] {
   const problems: StartProblem[] = [];
   const backingOff = conditionOf(status?.conditions, "BackingOff");
   if (backingOff?.status === "True") {
-    const [, seconds] = RETRY.exec(backingOff.message) ?? [];
+    const [retry, seconds = 0] = RETRY.exec(backingOff.message) ?? [];
     problems.push({
       reason: backingOff.reason === "FailsAfterReady" ? "FailsAfterReady" : "StartsFail",
       detail: backingOff.message.replace(RETRY, ""),
-      ...(seconds && { retrySeconds: Number(seconds) }),
+      ...(retry && { retrySeconds: Number(seconds) }),
     });
   }
   const { reason, message = "" } = conditionOf(status?.conditions, "Available") ?? {};

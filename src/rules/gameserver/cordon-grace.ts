@@ -7,6 +7,7 @@ import { key } from "#api/meta/field.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { timeText } from "#api/meta/time.ts";
+import { safeguardsOf } from "../fleet/safeguards.ts";
 import { CORDON_GRACE_ANNOTATION } from "../match/keys.ts";
 
 /** On a Fleet, or on a GameServerSet without one. */
@@ -19,17 +20,21 @@ function parseSeconds(value = ""): number | undefined {
   return /^\d{1,6}$/.test(value) ? Number(value) : undefined;
 }
 
+const defaultSeconds = (owner: KubeObject | undefined): number =>
+  safeguardsOf(owner).limitsCordonGrace ? DEFAULT_SECONDS : Infinity;
+
 /** The length of the grace period for the servers of a Fleet or set. It can be infinite. */
 export const cordonGraceMs = (owner: KubeObject | undefined): number =>
-  1000 * (parseSeconds(owner?.metadata.annotations?.[GRACE_SECONDS_ANNOTATION]) ?? DEFAULT_SECONDS);
+  1000 * (parseSeconds(owner?.metadata.annotations?.[GRACE_SECONDS_ANNOTATION]) ?? defaultSeconds(owner));
 
 /** Admission warnings for a Fleet. */
-export function cordonGraceWarnings({ metadata }: KubeObject): string[] {
-  const value = metadata.annotations?.[GRACE_SECONDS_ANNOTATION];
+export function cordonGraceWarnings(fleet: KubeObject): string[] {
+  const value = fleet.metadata.annotations?.[GRACE_SECONDS_ANNOTATION];
   if (value === undefined || parseSeconds(value) !== undefined) return [];
   const path = key("metadata.annotations", GRACE_SECONDS_ANNOTATION);
   const rule = 'must be a whole number from 0 to 999999, or "unlimited"';
-  return [`${path}: ${rule}, but is ${quoted(value)}, so ${DEFAULT_SECONDS} is used`];
+  const used = defaultSeconds(fleet) < Infinity ? DEFAULT_SECONDS : '"unlimited"';
+  return [`${path}: ${rule}, but is ${quoted(value)}, so ${used} is used`];
 }
 
 const recordOf = ({ metadata }: GameServer): string | undefined => metadata.annotations?.[CORDON_GRACE_ANNOTATION];

@@ -2,6 +2,7 @@
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { OPEN_UNTIL_TERMINATION_ANNOTATION } from "../match/keys.ts";
 import { readMatch } from "../match/read.ts";
 import { hasCordonGraceEnded } from "./cordon-grace.ts";
 import { drainWarning, isWithdrawn } from "./drain.ts";
@@ -27,6 +28,8 @@ export const ELIGIBILITY = {
   rejected: { rank: "LastResort", reason: "version is rejected" },
   expiring: { rank: "LastResort", reason: "lifetime is ending" },
   keptDisconnected: { rank: "LastResort", reason: "SDK stream is lost" },
+  /** In a fleet without safeguards. A request that could get a server later or elsewhere treats it like `nodeTerminating`. */
+  openUntilTermination: { rank: "LastResort", reason: "node is terminating" },
   /** A running match, which a request can still reach by naming it. */
   nodeTerminating: { rank: "Never", reason: "node is out of service" },
   nodeUnavailable: { rank: "Never", reason: "node is out of service" },
@@ -51,10 +54,7 @@ export const LEAVING: readonly Eligibility[] = [ELIGIBILITY.nodeCordoned, ELIGIB
 export function eligibilityOf(server: GameServer, node: NodeAvailability, set: GameServerSet | undefined): Eligibility {
   if (isWithdrawn(server) || hasStaleProcess(server)) return ELIGIBILITY.deleting;
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
-  if (node === "Terminating") {
-    const isJoinable = server.status?.state === "Allocated" && !readMatch(server).world;
-    return isJoinable ? ELIGIBILITY.nodeTerminating : ELIGIBILITY.nodeUnavailable;
-  }
+  if (node === "Terminating") return onTerminatingNode(server);
   if (server.status?.state !== "Allocated") {
     if (isDisconnected(server)) return ELIGIBILITY.disconnected;
     if (streamStateOf(server) === "Kept") return ELIGIBILITY.keptDisconnected;
@@ -65,6 +65,21 @@ export function eligibilityOf(server: GameServer, node: NodeAvailability, set: G
   if (node === "Available") return ELIGIBILITY.normal;
   return node === "Cordoned" && !hasCordonGraceEnded(server) ? ELIGIBILITY.nodeCordoned : ELIGIBILITY.nodeLeaving;
 }
+
+function onTerminatingNode(server: GameServer): Eligibility {
+  const isAllocated = server.status?.state === "Allocated";
+  if (isAllocated ? readMatch(server).world : isDisconnected(server)) return ELIGIBILITY.nodeUnavailable;
+  if (isOpenUntilTermination(server)) return ELIGIBILITY.openUntilTermination;
+  return isAllocated ? ELIGIBILITY.nodeTerminating : ELIGIBILITY.nodeUnavailable;
+}
+
+export const isOpenUntilTermination = ({ metadata }: GameServer): boolean =>
+  metadata.annotations?.[OPEN_UNTIL_TERMINATION_ANNOTATION] === "true";
+
+/** True for a match on a terminating node that any request can reach by naming it. */
+export const isTerminatingMatch = ({ status }: GameServer, eligibility: Eligibility): boolean =>
+  status?.state === "Allocated" &&
+  (eligibility === ELIGIBILITY.nodeTerminating || eligibility === ELIGIBILITY.openUntilTermination);
 
 /** The set's percentage of its fleet's allocations, if it has one. */
 export function allocationWeight(set: GameServerSet | undefined): number | undefined {

@@ -52,6 +52,10 @@ export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
 
 /** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */
 export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
+/** With the value `true`: the server's node is terminating, and its fleet has no safeguards. Allocators do not watch Fleets. */
+export const OPEN_UNTIL_TERMINATION_ANNOTATION = "stadion.dev/open-until-termination";
+/** `NODE,…`: where starts of the server's set had just failed. Its Pod prefers other nodes. */
+export const AVOIDED_NODES_ANNOTATION = "stadion.dev/avoided-nodes";
 
 /** `MATCH_UID,LAST_ALLOCATED,SECONDS`, or only `MATCH_UID` without a limit. */
 export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
@@ -188,6 +192,8 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [DRAIN_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
   [DRAIN_DEADLINE_ANNOTATION]: { lasts: "server", setBy: "other" },
   "stadion.dev/drain-other-warnings": { lasts: "server", setBy: "other" },
+  [OPEN_UNTIL_TERMINATION_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [AVOIDED_NODES_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
   [DISRUPTED_MATCH_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },

@@ -21,11 +21,12 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { findContainer, PodBuildError, podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
 import { mappedPort } from "#api/agones/gameserver/port-policy.ts";
-import { avoidNode } from "#api/core/node-affinity.ts";
+import { avoidNodes } from "#api/core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "#api/core/pod.ts";
 import { AWAITS_LAUNCH_ANNOTATION, placeholderOf, SUPERVISED_ANNOTATION } from "#api/core/supervision.ts";
 import { controllerReference, type ObjectMeta } from "#api/meta/object.ts";
 import { isTestServer, needsRunner, TEST_RUN_VARIABLE } from "../gameserver/launch.ts";
+import { avoidedNodesOf } from "./avoided-nodes.ts";
 import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesForwarder, usesNodeSdk } from "./node-sdk.ts";
 import { withForwarder, withRunner } from "./runner.ts";
 import {
@@ -72,6 +73,7 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
   const forwarder = usesForwarder(gameServer) && runner;
   const vacated = options.vacatedNode?.();
+  const avoided = avoidedNodesOf(gameServer);
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(forwarder ? "127.0.0.1" : nodeSdkHost, options) : sidecarSteps(gameServer, options)),
     (pod) =>
@@ -83,7 +85,9 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
     (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),
     (pod) => (options.gates.SidecarContainers ? { ...pod, restartPolicy: pod.restartPolicy || "Never" } : pod),
     (pod) => (spec.scheduling === "Packed" ? attractToGameServers(pod) : pod),
-    (pod) => (vacated ? avoidNode(pod, vacated) : pod),
+    (pod) => (vacated ? avoidNodes(pod, [vacated]) : pod),
+    // The vacated node meets neither preference, so it remains the last choice.
+    (pod) => (avoided.length > 0 ? avoidNodes(pod, avoided.concat(vacated ?? [])) : pod),
   ];
   const metadata = podMetadata(gameServer, withPorts.passthrough, options.version);
   // The label decides who serves the Pod, so a template must not set it.

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, test } from "vitest";
 import { DRAIN_REASON_ANNOTATION, FLEET_LABEL } from "#api/agones/constants.ts";
-import { avoidNode } from "#api/core/node-affinity.ts";
+import { avoidNodes } from "#api/core/node-affinity.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { retry } from "../pod-cluster/commands.ts";
@@ -172,7 +172,7 @@ describe("in pools side by side", { concurrent: true }, () => {
     const key = "topology.kubernetes.io/zone";
     const term = { weight: 50, preference: { matchExpressions: [{ key, operator: "In", values: ["test-zone-c"] }] } };
     const affinity = { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [term] } };
-    const spec = avoidNode({ ...gamePod("zoned", "3"), affinity }, "vacated");
+    const spec = avoidNodes({ ...gamePod("zoned", "3"), affinity }, ["vacated"]);
     await cluster.apply(
       ...["a", "b", "c", "d"].map((name) => ({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec })),
     );

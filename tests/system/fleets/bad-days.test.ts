@@ -66,6 +66,10 @@ test("lock: a rolling update keeps the old server available", async () => {
   expect(await play({ ...lock, requests: [{ at: 295, type: "match", build: "old" }] })).toMatchObject({ played: 1 });
 });
 
+test("lock: without safeguards, the match is played on the new build", async () => {
+  expect(await play({ ...lock, withoutSafeguards: true })).toMatchObject({ played: 1 });
+});
+
 test("lock: with Recreate, the match is played on the new build", async () => {
   const fleet = { ...lock.fleet, strategy: { type: "Recreate" } };
   expect(await play({ ...lock, fleet })).toMatchObject({ played: 1 });

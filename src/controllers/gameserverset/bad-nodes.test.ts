@@ -1,0 +1,93 @@
+import { describe, expect, test } from "vitest";
+import { nodePreference } from "#api/core/node-affinity.ts";
+import { NODES } from "#api/core/resources.ts";
+import { AVOIDED_NODES_ANNOTATION } from "#rules/match/keys.ts";
+import { buildPod } from "#rules/pod/pod.ts";
+import { templateOf } from "#tests/controller-harness/changes.ts";
+import { fixed } from "#tests/controller-harness/release-fleets.ts";
+import { buildGameServer } from "../testing/fixtures.ts";
+import { BadNodes } from "./bad-nodes.ts";
+
+const on = (nodeName: string, avoided = "") => ({
+  ...buildGameServer("game", "Unhealthy", { metadata: { annotations: { [AVOIDED_NODES_ANNOTATION]: avoided } } }),
+  status: { nodeName },
+});
+const failure = (at: number, calledReady = false) => ({ at, lifeMs: 5000, calledReady });
+
+function failedOn(...names: string[]) {
+  const nodes = new BadNodes();
+  for (const name of names) nodes.onFailed(on(name), failure(0));
+  return nodes;
+}
+
+test("one server at a time tries a node again, and a node without further failures is forgotten", () => {
+  const nodes = failedOn("a", "b");
+  const at = (seconds: number) => nodes.next(seconds * 1000).join();
+  expect([9, 10, 10].map(at)).toEqual(["a,b", "b", "a,b"]);
+  nodes.onFailed(on("a", "b"), failure(15_000));
+  expect([20, 25, 25, 120, 120].map(at)).toEqual(["b,a", "a", "b,a", "", ""]);
+});
+
+test("a Ready server clears its node, unless games fail there after Ready", () => {
+  const nodes = failedOn("a");
+  nodes.onFailed(on("b"), failure(0, true));
+  for (const name of ["a", "b"]) nodes.onReady(on(name));
+  expect(nodes.next(0)).toEqual(["b"]);
+});
+
+test("if every node is avoided, those that do not fail again are cleared", () => {
+  const nodes = failedOn("good", "bad-1", "bad-2");
+  for (const name of ["bad-1", "bad-2"]) nodes.onFailed(on(name, "good,bad-1,bad-2"), failure(6000));
+  expect(nodes.next(6000)).toEqual(["bad-1", "bad-2"]);
+});
+
+test("an outage on many nodes keeps the list short", () => {
+  const avoided = failedOn(...Array.from({ length: 1000 }, (_, index) => `node-${index}`)).next(0);
+  expect([avoided.length, avoided.at(-1)]).toEqual([16, "node-999"]);
+});
+
+describe("after a failed start on the only node", () => {
+  async function recovered(scheduling: "Packed" | "Distributed", pod = {}, safeguards = "true") {
+    const { spec } = templateOf("good");
+    const template = { spec: { ...spec, template: { spec: { ...spec.template.spec, ...pod } } } };
+    const { world, traffic } = await fixed(0, { spec: { scheduling, template }, turnMs: 1000 });
+    const annotations = { "stadion.dev/safeguards": safeguards };
+    await world.changeFleet("arena", (fleet) => ({ ...fleet, metadata: { ...fleet.metadata, annotations } }));
+    traffic.behavesAs = () => "exits";
+    await world.scale("arena", 1);
+    await traffic.idle(4000);
+    traffic.behavesAs = () => undefined;
+    await traffic.idle(8000);
+    expect(await traffic.ready()).toEqual(["good"]);
+    return world;
+  }
+
+  const term = { matchExpressions: [{ key: "pool", operator: "DoesNotExist" }] };
+  const required = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term] } };
+  const preferred = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 1, preference: term }] };
+  const spread = { maxSkew: 1, topologyKey: "zone", whenUnsatisfiable: "ScheduleAnyway" };
+
+  test.each([
+    ["a required affinity", true, "Distributed", { affinity: { nodeAffinity: required } }, "true"],
+    ["a preference", false, "Distributed", { affinity: { nodeAffinity: preferred } }, "true"],
+    ["a spread constraint", false, "Distributed", { topologySpreadConstraints: [spread] }, "true"],
+    ["no safeguards", false, "Distributed", {}, "false"],
+    ["Packed", false, "Packed", {}, "true"],
+  ] as const)(
+    "a fleet with %s recovers, and prefers other nodes: %s",
+    async (_, avoids, scheduling, pod, safeguards) => {
+      const [{ spec } = {}] = await (await recovered(scheduling, pod, safeguards)).nodes.pods();
+      expect(JSON.stringify(spec?.affinity ?? {}).includes("node-1")).toBe(avoids);
+    },
+  );
+
+  test("a node that is being vacated remains the last choice", async () => {
+    const world = await recovered("Distributed");
+    for (const name of ["vacated", "working"]) await world.nodes.add(name);
+    const sidecar = { image: "sdk", requestsRateLimit: "500ms" };
+    const options = { gates: world.gates, version: "0.0.0", sidecar, vacatedNode: () => "vacated" };
+    const nodes = await world.all(NODES);
+    const pods = (await world.servers()).map((server) => buildPod(server, options));
+    expect(pods.flatMap((pod) => nodes.map((node) => nodePreference(pod, node)))).toEqual([100, 0, 200]);
+  });
+});
