@@ -182,7 +182,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
 
 /** A server is Scheduled before its game starts, as while its build is being copied. */
 async function whyNotStarted(client: Client, server: GameServer): Promise<string | undefined> {
-  const pod = await client.get(PODS, server.metadata.namespace, nameOf(server)).catch(() => undefined);
+  const pod = await client.get(PODS, server.metadata.namespace ?? "", nameOf(server)).catch(() => undefined);
   return pod?.status?.containerStatuses?.some(({ state }) => state?.waiting) ? whyNotReady(server, pod) : undefined;
 }
 
