@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { Deadline } from "#runtime/deadline.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
+import { arrivingNow } from "../call.ts";
 import { noServer } from "../failure.ts";
 import { type Allocate, refused } from "../outcome.ts";
 import { Intake } from "./intake.ts";
@@ -134,4 +135,23 @@ test("under sustained overload, every turn starts requests, and refusals come in
   }
   expect(counts.refused).toBeGreaterThan(10_000);
   expect(counts.late).toBe(0);
+});
+
+test("only a burst is read at the slower pace, and all of it is read", async () => {
+  const clock = new FakeClock();
+  const turnsFor = async (count: number, perTurnInBurst?: number): Promise<number> => {
+    const intake = new Intake(clock, undefined, perTurnInBurst);
+    let [left, turns] = [count, 0];
+    const request = {
+      timing: arrivingNow(clock, 1000),
+      response: { once: vi.fn() },
+      start: () => left--,
+      refuse: () => expect.unreachable(),
+    };
+    for (let sent = 0; sent < count; sent++) intake.accept(request);
+    for (; left > 0; turns++) await nextTurn();
+    return turns;
+  };
+  expect(await turnsFor(200, 4)).toBe(await turnsFor(200));
+  expect(await turnsFor(2000, 4)).toBeGreaterThan(3 * (await turnsFor(2000)));
 });

@@ -10,6 +10,8 @@ import { queueDeadline } from "./job.ts";
 const PER_TURN = 16;
 /** Once the oldest request has been queued for this long, the newest goes first. */
 const OVERLOAD_MS = 100;
+/** A queue of this length is a burst. */
+const BURST_LENGTH = 256;
 
 /** A request whose body has not been read. */
 export interface Unread {
@@ -31,19 +33,21 @@ export class Intake {
   readonly #expired = new Denque<Queued>();
   readonly #clock: Clock;
   readonly #perTurn: number;
+  readonly #perTurnInBurst: number;
   /** How many requests were started, and how many queued, in this turn. */
   #started = 0;
   #arrived = 0;
   #turn: NodeJS.Immediate | undefined;
 
-  constructor(clock: Clock, perTurn = PER_TURN) {
+  constructor(clock: Clock, perTurn = PER_TURN, perTurnInBurst = perTurn) {
+    this.#perTurnInBurst = perTurnInBurst;
     this.#perTurn = perTurn;
     this.#clock = clock;
   }
 
   /** Starts a request if this turn has room, and otherwise queues it. A full queue refuses its oldest request. */
   accept(request: Unread): void {
-    if (this.#started < this.#perTurn) {
+    if (this.#hasRoom) {
       this.#start(request);
       return;
     }
@@ -53,6 +57,10 @@ export class Intake {
       queued.isClosed = true;
     });
     if (this.#queue.push(queued) > MAX_PENDING_REQUESTS) this.#drop(this.#queue.shift());
+  }
+
+  get #hasRoom(): boolean {
+    return this.#started < (this.#queue.length < BURST_LENGTH ? this.#perTurn : this.#perTurnInBurst);
   }
 
   #start(request: Unread): void {
@@ -71,7 +79,7 @@ export class Intake {
     const now = this.#clock.monotonic();
     this.#started = 0;
     this.#turn = undefined;
-    for (let oldest = queue.peekFront(); oldest && this.#started < this.#perTurn; oldest = queue.peekFront()) {
+    for (let oldest = queue.peekFront(); oldest && this.#hasRoom; oldest = queue.peekFront()) {
       const isOldestNext = isOver(oldest) || now - oldest.timing.arrived < OVERLOAD_MS;
       const next = (isOldestNext ? queue.shift() : queue.pop()) as Queued;
       if (isOver(next)) this.#expired.push(next);
