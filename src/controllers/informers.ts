@@ -4,13 +4,14 @@ import {
   GAMESERVERSET_LABEL,
   ROLE_GAMESERVER,
   ROLE_LABEL,
+  SIDECAR_NAME,
 } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { ALL_RESTARTING, restartSettings } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
-import type { ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
+import type { Container, ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
@@ -109,7 +110,8 @@ export function trimPod(pod: Pod): Pod {
     kind: pod.kind,
     metadata: { name, namespace, uid, resourceVersion, labels, annotations, ownerReferences, deletionTimestamp },
     spec: {
-      containers: restartSettings(pod.spec.containers),
+      containers: [...restartSettings(pod.spec.containers), ...sidecarIn(pod.spec.containers)],
+      ...(pod.spec.initContainers && { initContainers: sidecarIn(pod.spec.initContainers) }),
       ...(nodeName && { nodeName }),
       ...(restartPolicy && { restartPolicy }),
     },
@@ -124,6 +126,10 @@ export function trimPod(pod: Pod): Pod {
     },
   };
 }
+
+/** The place of the SDK sidecar decides what a restart of the game means. */
+const sidecarIn = (containers: readonly Container[]): Container[] =>
+  containers.flatMap(({ name }) => (name === SIDECAR_NAME ? { name } : []));
 
 /** Waiting reasons that are part of a normal start. */
 const USUAL_WAITS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);

@@ -46,14 +46,12 @@ export class GameServerRig {
   readonly recorder = new FakeEventRecorder();
   readonly api: EmbeddedTestApi;
   readonly #options: RigOptions;
-  readonly #gates: FeatureGates;
   readonly #random = seededRandom(11);
 
   private constructor(api: EmbeddedTestApi, clock: FakeClock, options: RigOptions) {
     this.api = api;
     this.clock = clock;
     this.#options = options;
-    this.#gates = featureGates(options.gates);
   }
 
   /** Has one node. Stops when the test ends. */
@@ -69,11 +67,11 @@ export class GameServerRig {
   }
 
   /** Starts an additional controller process. It runs until it is stopped or the test ends. */
-  start(): RigProcess {
+  start(settings: RigOptions["gates"] = this.#options.gates): RigProcess {
     const { clock, recorder } = this;
     const { wrapClient, product, ranges = portRanges({ min: 7000, max: 7099 }) } = this.#options;
     const client = wrapClient?.(this.api.client, clock) ?? this.api.client;
-    const gates = this.#gates;
+    const gates = featureGates(settings);
     const random = this.#random;
     const cache = { clock, log: silentLogger, random, freeze: true };
     const informers = createControllerInformers(client, cache);

@@ -58,7 +58,7 @@ const withGame = (status: ContainerStatus, metadata: ObjectMeta = {}, restartPol
 const health = (gameServer: ReturnType<typeof server>, of: Pod | undefined, rules = on) =>
   decideHealth({ gameServer, pod: of, node: undefined }, rules);
 const succeeded = (gameServer: ReturnType<typeof server>, of: Pod) =>
-  decideSucceeded({ gameServer, pod: of, node: undefined });
+  decideSucceeded({ gameServer, pod: of, node: undefined }, on);
 const stateOf = (verdict: PodVerdict) => verdict?.gameServer.status?.state;
 const deleting = { deletionTimestamp: "2030-01-01T00:00:00Z" };
 

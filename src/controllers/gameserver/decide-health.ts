@@ -1,18 +1,13 @@
-import {
-  CONTAINER_ANNOTATION,
-  LAST_ALLOCATED_ANNOTATION,
-  READY_CONTAINER_ID_ANNOTATION,
-} from "#api/agones/constants.ts";
 import { hasOtherPodAddresses } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeforeReady, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
-import { readMatch } from "#rules/match/read.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 import { type PodRules, withState } from "./decide-step.ts";
+import { agreeOnReadyContainer, gameOf, hasLostGame, lastAllocatedAt, usesSidecarContainers } from "./game-restarts.ts";
 
 /** No restore is faster than this. It also allows for a node whose clock is ahead. */
 const MIN_RESTORE_MS = 10_000;
@@ -28,7 +23,7 @@ export function decideHealth(snapshot: PodSnapshot, rules: PodRules): PodVerdict
   if (hasStartedAgain(gameServer, pod))
     return unhealthy(endedBy(gameServer, "Unhealthy", "PodDeleted"), "Pod was started again after its match had ended");
   const error =
-    podError(pod) ?? (rules.gates.SidecarContainers ? gameError(pod) : restartError(gameServer, pod, rules));
+    podError(pod) ?? (usesSidecarContainers(pod, rules.gates) ? gameError(pod) : restartError(gameServer, pod, rules));
   // A match continues during the Pod's grace period, but an idle server must not be allocated.
   const leaving = pod.metadata.deletionTimestamp !== undefined && isDeletable(gameServer);
   if (error === undefined && !leaving) return undefined;
@@ -38,10 +33,11 @@ export function decideHealth(snapshot: PodSnapshot, rules: PodRules): PodVerdict
 /**
  * Shuts down a server whose game exited successfully, even if other containers still run. Only with sidecar containers.
  */
-export function decideSucceeded(snapshot: PodSnapshot): PodVerdict {
+export function decideSucceeded(snapshot: PodSnapshot, { gates }: PodRules): PodVerdict {
   const { gameServer } = snapshot;
   const pod = ownPod(snapshot);
   if (isSettled(gameServer) || !pod || pod.metadata.deletionTimestamp) return undefined;
+  if (!usesSidecarContainers(pod, gates)) return undefined;
   const succeeded = pod.status?.phase === "Succeeded";
   const game = gameOf(pod);
   const over = game && endedForGood(game, pod) && game.state?.terminated?.exitCode === 0;
@@ -50,19 +46,15 @@ export function decideSucceeded(snapshot: PodSnapshot): PodVerdict {
   return { gameServer: withState(gameServer, "Shutdown"), note: { type: "Normal", reason: "Shutdown", message } };
 }
 
-const gameOf = ({ metadata, status }: Pod): ContainerStatus | undefined =>
-  status?.containerStatuses?.find(({ name }) => name === metadata.annotations?.[CONTAINER_ANNOTATION]);
-
 /**
  * An etcd restore brings back Pods that have ended, and the kubelet starts them without reporting a restart. It takes both a new
  * address and a late start to end a match, because the stored address can be outdated and the two clocks can differ.
  */
 function hasStartedAgain(gameServer: GameServer, pod: Pod): boolean {
   if (gameServer.status?.state !== "Allocated" || !hasOtherPodAddresses(gameServer, pod)) return false;
-  // After an allocation by a direct update, the stored time is that of an earlier match.
-  if (readMatch(gameServer).readySince !== undefined) return false;
+  const allocatedAt = lastAllocatedAt(gameServer);
+  if (allocatedAt === undefined) return false;
   const { state, lastState } = gameOf(pod) ?? {};
-  const allocatedAt = Date.parse(gameServer.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
   return !lastState?.terminated && Date.parse(state?.running?.startedAt ?? "") > allocatedAt + MIN_RESTORE_MS;
 }
 
@@ -92,14 +84,8 @@ function restartError(gameServer: GameServer, pod: Pod, { product }: PodRules): 
   if (unschedulable?.includes("free ports") && !product.waitsForFreePorts) return unschedulable;
   if (pod.status?.phase === "Succeeded") return "the game container has exited";
   const game = gameOf(pod);
-  if (!game?.state?.terminated && !game?.lastState?.terminated) return undefined;
-  const ready = gameServer.metadata.annotations?.[READY_CONTAINER_ID_ANNOTATION];
-  // Only one cache has the annotation so far. The other's event will requeue the server.
-  if (ready !== pod.metadata.annotations?.[READY_CONTAINER_ID_ANNOTATION]) return undefined;
-  if (endedForGood(game, pod)) return containerFailure(game) ?? `container ${game.name} has exited`;
-  if (isBeforeReady(gameServer)) return undefined;
-  // Restarts from before the server was Ready are ignored.
-  if (!game.state?.terminated && game.containerID === ready) return undefined;
+  if (!game || !agreeOnReadyContainer(gameServer, pod)) return undefined;
+  if (!endedForGood(game, pod) && !hasLostGame(gameServer, pod)) return undefined;
   const state = game.state?.terminated ? game.state : game.lastState;
   return containerFailure({ ...game, ...(state && { state }) }) ?? `container ${game.name} has exited`;
 }

@@ -26,7 +26,7 @@ function decideAll(
       decideHealth(snapshot, rules),
       decideMigration(snapshot),
       decideMissingPod(snapshot),
-      ...(rules.gates.SidecarContainers ? [decideSucceeded(snapshot)] : []),
+      decideSucceeded(snapshot, rules),
     ],
   };
 }

@@ -45,7 +45,6 @@ interface Follower {
   readonly name: string;
   readonly component: string;
   readonly decide: (snapshot: PodSnapshot, rules: PodRules) => PodVerdict;
-  readonly onlyWithSidecarContainers?: boolean;
   /** Confirm a missing Pod with the API, because the cache may be stale. */
   readonly asksBeforeAbsence?: boolean;
   /** The decision depends on whether the server's fleet has opted out of moves. */
@@ -87,7 +86,6 @@ const FOLLOWERS: readonly Follower[] = [
     name: "agones.dev.SucceededController",
     component: "succeeded-controller",
     decide: decideSucceeded,
-    onlyWithSidecarContainers: true,
   },
   {
     name: "stadion.dev.WorldController",
@@ -103,10 +101,7 @@ const FOLLOWERS: readonly Follower[] = [
  */
 export function createPodFollowers(options: PodFollowerOptions): readonly Controller[] {
   const own = new OwnWrites(options.informers.gameServers);
-  const { SidecarContainers } = options.gates;
-  return FOLLOWERS.filter(({ onlyWithSidecarContainers }) => SidecarContainers || !onlyWithSidecarContainers).map(
-    (follower) => createFollower(follower, options, own),
-  );
+  return FOLLOWERS.map((follower) => createFollower(follower, options, own));
 }
 
 function createFollower(
