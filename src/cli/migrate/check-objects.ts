@@ -4,14 +4,10 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { timeZoneError } from "#api/autoscaling/schedule.ts";
 import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import type { KubeObject } from "#api/meta/object.ts";
 import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { blocker, type Finding, warning } from "./finding.ts";
+import { blocker, type Finding, nameOf, warning } from "./finding.ts";
 import { listAt, valueAt } from "./helm-values.ts";
-import { containerOf, gameNamespaces, type Snapshot, webhookSecrets } from "./snapshot.ts";
-
-const nameOf = (kind: string, { metadata }: Pick<KubeObject, "metadata">): string =>
-  `${kind} ${metadata.namespace}/${metadata.name}`;
+import { containerOf, gameNamespaces, type Snapshot, sidecarsMay, webhookSecrets } from "./snapshot.ts";
 
 /** The release's own list is in effect already, so only a planned one is checked. */
 export function* checkNamespaces(snapshot: Snapshot): Generator<Finding> {
@@ -174,11 +170,11 @@ function timeZones(policy: JsonValue | undefined): string[] {
   return [...(typeof zone === "string" ? [zone] : []), ...nested.flatMap(timeZones)];
 }
 
-export function* checkPermissions({ sdkRole }: Snapshot): Generator<Finding> {
-  if (sdkRole?.rules?.some(({ resources, verbs }) => resources?.includes("gameservers") && verbs?.includes("update")))
+export function* checkPermissions(snapshot: Snapshot): Generator<Finding> {
+  if (sidecarsMay(snapshot, "update"))
     yield warning(
       "SidecarUpdateVerb",
-      `ClusterRole ${sdkRole.metadata.name}`,
+      `ClusterRole ${snapshot.sdkRole?.metadata.name}`,
       "The switch removes update on gameservers from this role. Running Agones sidecars that use it could not change their GameServer.",
       "Grant the verb through a role of your own until the last Agones sidecar has ended.",
     );

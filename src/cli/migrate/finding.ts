@@ -1,4 +1,6 @@
 /** What `migrate check` reports. These types are also its JSON output. */
+import type { KubeObject } from "#api/meta/object.ts";
+
 export type CheckName =
   | "values"
   | "namespaces"
@@ -9,14 +11,15 @@ export type CheckName =
   | "windows"
   | "autoscalers"
   | "permissions"
-  | "fleets";
+  | "fleets"
+  | "versions";
 
 export interface Finding {
   /** A blocker would make the switch fail, or break something that works today. */
   readonly severity: "blocker" | "warning";
   /** Identifies the kind of finding for scripts. */
   readonly code: string;
-  /** A values path, or `KIND NAMESPACE/NAME`. */
+  /** A values path, a program and its version, or `KIND NAMESPACE/NAME`. */
   readonly subject: string;
   readonly effect: string;
   readonly action: string;
@@ -36,6 +39,9 @@ export interface Report {
   readonly release?: { readonly name: string; readonly revision: number; readonly chart: string };
   readonly checks: readonly CheckResult[];
 }
+
+export const nameOf = (kind: string, { metadata }: Pick<KubeObject, "metadata">): string =>
+  `${kind} ${metadata.namespace}/${metadata.name}`;
 
 const findingOf =
   (severity: Finding["severity"]) =>

@@ -54,7 +54,7 @@ const INSTALLATION = {
   gameservers: [
     { metadata: named("a", "default", { labels: { "agones.dev/fleet": "arena" } }), status: { nodeName: "n" } },
   ],
-  nodes: [{ metadata: { name: "windows" } }],
+  nodes: [{ metadata: { name: "windows", labels: { "kubernetes.io/os": "windows" } } }],
   fleetautoscalers: [{ metadata: named("arena"), spec: { fleetName: "arena", policy: { chain: [{ schedule }] } } }],
   gameserverallocationpolicies: [
     { metadata: named("eu"), spec: { connectionInfo: { secretName: "eu", allocationEndpoints: ["eu.example.com"] } } },
@@ -94,7 +94,7 @@ const FIELDS = pathsIn(INSTALLATION).filter((path) => path.length > 3 || (path.l
 async function failures(cluster: Cluster, values?: JsonObject): Promise<string[]> {
   try {
     const { checks } = await check(cluster, values);
-    expect(checks).toHaveLength(10);
+    expect(checks).toHaveLength(11);
     return checks.flatMap(({ notChecked }) => notChecked).filter((reason) => !reason.includes("--values"));
   } catch (error) {
     if (error instanceof StadionError) return [];

@@ -203,7 +203,10 @@ test("Windows fleets are found by their template or by their servers' nodes", as
       fleet("affinity", affinity("In")),
       fleet("linux", { ...affinity("NotIn"), nodeSelector: { "kubernetes.io/os": "linux" } }),
     ],
-    nodes: [{ metadata: { name: "win-1" } }],
+    nodes: [
+      { metadata: { name: "win-1", labels: { "kubernetes.io/os": "windows" } } },
+      { metadata: { name: "linux-1" } },
+    ],
     gameservers: [
       ...servers(600),
       ...servers(2, { "agones.dev/fleet": "runtime-class" }, "win-1"),

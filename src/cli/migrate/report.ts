@@ -11,6 +11,7 @@ import {
   checkWindows,
 } from "./check-objects.ts";
 import { checkImages, checkResources, checkValues } from "./check-values.ts";
+import { checkVersions } from "./check-versions.ts";
 import type { CheckName, CheckResult, Finding, Report } from "./finding.ts";
 import type { Part, Snapshot } from "./snapshot.ts";
 
@@ -33,6 +34,7 @@ const checksOf = ({ policies, isPlanned }: Snapshot): readonly Check[] => [
   ["autoscalers", checkAutoscalers, ["autoscalers"]],
   ["permissions", checkPermissions, ["sdkRole"]],
   ["fleets", checkFleets, ["fleets"]],
+  ["versions", checkVersions, []],
 ];
 
 const isBlocker = ({ severity }: Finding): boolean => severity === "blocker";

@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import type { Node } from "#api/core/node.ts";
 import type { Container } from "#api/core/pod.ts";
 import { builtIn, NAMESPACES, NODES, SECRETS, type Secret } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -14,7 +15,7 @@ import {
   GAMESERVERALLOCATIONPOLICIES,
   type GameServerAllocationPolicy,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
-import type { ListOptions, Reader } from "#kube/client.ts";
+import type { Client, ListOptions, Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import { StadionError } from "#operations/errors.ts";
 import { explainError, isInternalError } from "#runtime/explain-error.ts";
@@ -62,6 +63,10 @@ export interface Snapshot {
   /** Trimmed to what says where they run. */
   readonly servers: readonly GameServer[];
   readonly windowsNodes: ReadonlySet<string | undefined>;
+  /** Absent if the API server does not tell it. */
+  readonly kubernetesVersion?: string;
+  /** Each version once. */
+  readonly kubeletVersions: readonly (string | undefined)[];
   readonly autoscalers: readonly FleetAutoscaler[];
   readonly policies: readonly GameServerAllocationPolicy[];
   readonly sdkRole?: ClusterRole;
@@ -79,6 +84,7 @@ const DEPLOYMENTS = builtIn<Deployment>("apps", "Deployment", "deployments", tru
 const CLUSTER_ROLES = builtIn<ClusterRole>("rbac.authorization.k8s.io", "ClusterRole", "clusterroles", false);
 const API_SERVICES = builtIn<KubeObject>("apiregistration.k8s.io", "APIService", "apiservices", false);
 const ALLOCATION_API = "v1.allocation.agones.dev";
+const OS_LABEL = "kubernetes.io/os";
 const COMPONENT = /^agones-(controller|extensions|allocator|processor|ping)$/;
 /** A release's Secret can be 1 MiB. */
 const RELEASE_PAGE = 10;
@@ -136,7 +142,10 @@ class Reads {
 }
 
 /** Rejects with `StadionError` if Agones is not there. */
-export async function readSnapshot(reader: Pick<Reader, "get" | "list">, options: SnapshotOptions): Promise<Snapshot> {
+export async function readSnapshot(
+  reader: Pick<Client, "get" | "list" | "raw">,
+  options: SnapshotOptions,
+): Promise<Snapshot> {
   const reads = new Reads(reader);
   const { gaps } = reads;
   const named =
@@ -167,7 +176,8 @@ export async function readSnapshot(reader: Pick<Reader, "get" | "list">, options
     const secret = await reads.get("certificates", SECRETS, namespace, name);
     if (secret) certificates.push(secret);
   }
-  const nodes = await reads.list("nodes", NODES, { labelSelector: "kubernetes.io/os=windows" });
+  const nodes = await reads.list("nodes", NODES, {}, trimNode);
+  const windows = nodes.filter(({ metadata }) => metadata.labels?.[OS_LABEL] === "windows");
   const sdkRole = controllerVariable(deployments, "SDK_SERVICE_ACCOUNT") ?? "agones-sdk";
   return {
     ...helm,
@@ -179,7 +189,9 @@ export async function readSnapshot(reader: Pick<Reader, "get" | "list">, options
     certificates,
     fleets: await reads.list("fleets", FLEETS),
     servers: await reads.list("servers", GAMESERVERS, {}, trimServer),
-    windowsNodes: new Set(nodes.map(({ metadata }) => metadata.name)),
+    windowsNodes: new Set(windows.map(({ metadata }) => metadata.name)),
+    kubernetesVersion: textAt(await reader.raw("GET", "/version").catch(() => undefined), "gitVersion"),
+    kubeletVersions: [...new Set(nodes.map((node) => textAt(node, "status.nodeInfo.kubeletVersion")))],
     autoscalers: await reads.list("autoscalers", FLEETAUTOSCALERS),
     policies: await reads.list("policies", GAMESERVERALLOCATIONPOLICIES),
     sdkRole: await reads.get("sdkRole", CLUSTER_ROLES, "", sdkRole),
@@ -253,6 +265,12 @@ export const webhookSecrets = (deployments: Snapshot["deployments"]): string[] =
     .flatMap((deployment) => listAt(deployment, "spec.template.spec.volumes"))
     .filter((volume) => textAt(volume, "name") === "certs")
     .flatMap((volume) => textAt(volume, "secret.secretName") ?? []);
+
+export const sidecarsMay = ({ sdkRole }: Snapshot, verb: string): boolean =>
+  sdkRole?.rules?.some(({ resources, verbs }) => resources?.includes("gameservers") && verbs?.includes(verb)) ?? false;
+
+const trimNode = ({ metadata: { name, labels }, status }: Node): Node =>
+  ({ metadata: { name, labels }, status: { nodeInfo: status?.nodeInfo } }) as Node;
 
 function trimServer({ metadata: { name, namespace, labels }, status }: GameServer): GameServer {
   const fleet = labels?.[FLEET_LABEL];

@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import type { JsonObject } from "#api/meta/json.ts";
 import { notFound } from "#api/meta/status.ts";
-import type { Reader } from "#kube/client.ts";
+import type { Client } from "#kube/client.ts";
 import { buildReport, reportText } from "../report.ts";
 import { readSnapshot } from "../snapshot.ts";
 
@@ -27,8 +27,11 @@ export const deployment = (component: string, container = {}, metadata = {}, rep
   },
 });
 
-export function release(config: object, { version = "1", status = "deployed", chart = "agones" } = {}) {
-  const packed = gzipSync(JSON.stringify({ config, chart: { metadata: { name: chart, version: "1.57.0" } } }));
+export function release(
+  config: object,
+  { version = "1", status = "deployed", chart = "agones", chartVersion = "1.57.0" } = {},
+) {
+  const packed = gzipSync(JSON.stringify({ config, chart: { metadata: { name: chart, version: chartVersion } } }));
   return {
     metadata: named(`sh.helm.release.v1.games.v${version}`, SYSTEM, { labels: { name: "games", version, status } }),
     data: { release: btoa(packed.toString("base64")) },
@@ -37,7 +40,7 @@ export function release(config: object, { version = "1", status = "deployed", ch
 
 const isRelease = ({ name }: Stored["metadata"]): boolean => typeof name === "string" && name.startsWith("sh.helm");
 
-export async function check(objects: Cluster = {}, values?: JsonObject) {
+export async function check(objects: Cluster = {}, values?: JsonObject, gitVersion?: string) {
   const cluster: Cluster = {
     deployments: [deployment("controller")],
     secrets: [release({ agones: { image } })],
@@ -50,6 +53,7 @@ export async function check(objects: Cluster = {}, values?: JsonObject) {
     return found;
   };
   const reader = {
+    raw: async () => (gitVersion ? { gitVersion } : Promise.reject(notFound("", "version", ""))),
     get: async ({ plural }: { plural: string }, _: string, name: string) =>
       all(plural).find(({ metadata }) => metadata.name === name) ?? Promise.reject(notFound("", plural, name)),
     list: async (
@@ -64,7 +68,7 @@ export async function check(objects: Cluster = {}, values?: JsonObject) {
       };
     },
   };
-  const report = buildReport(await readSnapshot(reader as unknown as Reader, { values }), NOW);
+  const report = buildReport(await readSnapshot(reader as unknown as Client, { values }), NOW);
   const found = report.checks.flatMap(({ name, findings }) =>
     findings.map(({ severity, code, subject }) => `${name} ${severity} ${code} ${subject}`),
   );
