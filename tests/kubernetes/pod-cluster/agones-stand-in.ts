@@ -26,16 +26,18 @@ const LABELS = { app: "agones", release: "{{ .Release.Name }}", heritage: "Helm"
 
 type Strings = Readonly<Record<string, string>>;
 
-export const standInImage = (name: string): string => `${REGISTRY}/stadion-${name}:${VERSION}`;
+const CONTROLLERS = "dig `agones` `controller` `replicas` 1 .Values.AsMap | int";
 
-/** Loads the stand-in's images and returns the folder of its chart. */
-export async function prepareStandIn(sandbox: Sandbox): Promise<string> {
-  await loadImages(sandbox, await buildImages(REGISTRY, VERSION));
-  return writeStandInChart(sandbox.path("agones-"));
+const standInImage = (name: string): string => `${REGISTRY}/stadion-${name}:{{ .Chart.Version }}`;
+
+/** Loads the stand-in's images and returns the folder of its chart. Before 1.56, its game Pods have no native sidecar. */
+export async function prepareStandIn(sandbox: Sandbox, version: string = VERSION): Promise<string> {
+  await loadImages(sandbox, await buildImages(REGISTRY, version));
+  return writeStandInChart(sandbox.path("agones-"), version);
 }
 
 /** Writes the chart to a new folder whose path starts with `prefix`, and returns the folder. */
-export async function writeStandInChart(prefix: string): Promise<string> {
+export async function writeStandInChart(prefix: string, version: string = VERSION): Promise<string> {
   const objects = [
     ...buildCustomResourceDefinitions().filter(({ spec }) => spec.group.endsWith("agones.dev")),
     ...permissions(),
@@ -50,8 +52,11 @@ export async function writeStandInChart(prefix: string): Promise<string> {
   );
   const chart = mkdtempSync(prefix);
   mkdirSync(join(chart, "templates"));
-  writeFileSync(join(chart, "Chart.yaml"), stringify({ apiVersion: "v1", name: "agones", version: VERSION }));
-  writeFileSync(join(chart, "templates", "all.yaml"), documents.join("---\n"));
+  writeFileSync(join(chart, "Chart.yaml"), stringify({ apiVersion: "v1", name: "agones", version }));
+  writeFileSync(
+    join(chart, "templates", "all.yaml"),
+    documents.join("---\n").replace("$CONTROLLERS", `{{ ${CONTROLLERS} }}`),
+  );
   return chart;
 }
 
@@ -83,7 +88,12 @@ function deployment(
     apiVersion: "apps/v1",
     kind: "Deployment",
     metadata: { name: container.name, namespace: SYSTEM },
-    spec: { replicas: 1, strategy, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    spec: {
+      replicas: role === "controller" ? "$CONTROLLERS" : 1,
+      strategy,
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec },
+    },
   };
 }
 
@@ -97,7 +107,19 @@ function workloads(): object[] {
   const ports = { webhooks: 8081, http: 8080 };
   const certs = [["certs", WEBHOOK_SECRET, "/certs"]] as const;
   return [
-    deployment("controller", ports, { MIN_PORT: "7000", MAX_PORT: "8000", SIDECAR_IMAGE: standInImage("sdk") }, certs),
+    deployment(
+      "controller",
+      ports,
+      {
+        MIN_PORT: "7000",
+        MAX_PORT: "8000",
+        SIDECAR_IMAGE: standInImage("sdk"),
+        POD_NAMESPACE: SYSTEM,
+        LEADER_ELECTION: `{{ gt (${CONTROLLERS}) 1 }}`,
+        FEATURE_GATES: "{{ if semverCompare `<1.56` .Chart.Version }}SidecarContainers=false{{ end }}",
+      },
+      certs,
+    ),
     deployment("extensions", ports, {}, certs),
     deployment("allocator", { https: 8443, http: 8080 }, { HTTP_PORT: "8443", GRPC_PORT: "8443" }, [
       ["tls", "allocator-tls", "/home/allocator/tls"],
@@ -106,6 +128,12 @@ function workloads(): object[] {
     deployment("ping", {}, {}, []),
     service(WEBHOOK_SERVICE.name, "extensions", { name: "webhooks", port: 443, targetPort: "webhooks" }),
     service("agones-allocator", "allocator", { name: "https", port: 443, targetPort: 8443 }),
+    {
+      apiVersion: "policy/v1",
+      kind: "PodDisruptionBudget",
+      metadata: { name: "agones-extensions-pdb", namespace: SYSTEM },
+      spec: { minAvailable: 1, selector: { matchLabels: roleLabel("extensions") } },
+    },
     { apiVersion: "scheduling.k8s.io/v1", kind: "PriorityClass", metadata: { name: SYSTEM }, value: 1_000_000 },
   ];
 }
@@ -209,6 +237,10 @@ function permissions(): object[] {
     binding("agones-controller-auth-reader", "agones-controller", "kube-system", {
       kind: "Role",
       name: "extension-apiserver-authentication-reader",
+    }),
+    binding("agones-controller:system:auth-delegator", "agones-controller", undefined, {
+      kind: "ClusterRole",
+      name: "system:auth-delegator",
     }),
     binding("agones-allocator", "agones-allocator"),
     binding("agones-sdk-access", "agones-sdk", "default"),

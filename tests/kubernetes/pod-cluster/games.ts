@@ -62,6 +62,18 @@ export function spreadFleet(
   }) as JsonObject;
 }
 
+/** An autoscaler with the fleet's name, which acts every second. */
+export const bufferAutoscaler = (fleetName: string, bufferSize: number): JsonObject => ({
+  apiVersion: "autoscaling.agones.dev/v1",
+  kind: "FleetAutoscaler",
+  metadata: { name: fleetName },
+  spec: {
+    fleetName,
+    policy: { type: "Buffer", buffer: { bufferSize, maxReplicas: 1000 } },
+    sync: { type: "FixedInterval", fixedInterval: { seconds: 1 } },
+  },
+});
+
 export async function serversOf({ client }: PodCluster, fleetName: string): Promise<readonly GameServer[]> {
   return (await client.list(GAMESERVERS, { labelSelector: `agones.dev/fleet=${fleetName}` })).items;
 }

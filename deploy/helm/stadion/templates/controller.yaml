@@ -12,6 +12,9 @@ ports:
 strategy: {type: Recreate}
 annotations:
   cluster-autoscaler.kubernetes.io/safe-to-evict: {{ $values.safeToEvict | quote }}
+{{- else if and $values.replicas (include "stadion.replacesAgones" .) }}
+# Agones' controller cannot scale fleets under our roles, so its last Pod gives up the lease as soon as one of ours is ready.
+strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: {{ sub $values.replicas 1 }}}}
 {{- end }}
 # The alerts miss an optional component only while it is installed.
 labels:
