@@ -1,6 +1,7 @@
 /** Runs the dashboards' queries and the alert rules on a real Prometheus that scrapes an installation. */
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
 import { DASHBOARDS } from "../../../tools/chart/dashboards.ts";
@@ -9,6 +10,7 @@ import { tool } from "../../../tools/kubernetes-tools.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, mtlsAllocator, startMatch } from "../pod-cluster/games.ts";
+import { autoscaler } from "../pod-cluster/manifests.ts";
 import { Matchmaker } from "../pod-cluster/matchmaker.ts";
 import { Child } from "../rig/child.ts";
 
@@ -42,15 +44,7 @@ const activeAlerts = async () => (await query("ALERTS")).map(({ metric }) => met
 const untilActive = (...names: string[]) =>
   retry(async () => expect(await activeAlerts()).toEqual(expect.arrayContaining(names)), 60_000);
 
-function autoscaler(fleetName: string, maxReplicas: number): object {
-  const policy = { type: "Buffer", buffer: { bufferSize: 1, minReplicas: 3, maxReplicas } };
-  return {
-    apiVersion: "autoscaling.agones.dev/v1",
-    kind: "FleetAutoscaler",
-    metadata: { name: fleetName },
-    spec: { fleetName, policy },
-  };
-}
+const THREE_SERVERS = { type: "Buffer", buffer: { bufferSize: 1, minReplicas: 3, maxReplicas: 3 } };
 
 beforeAll(async () => {
   await cluster.reset();
@@ -79,7 +73,7 @@ test("a healthy installation raises no alert", async () => {
 });
 
 test("every dashboard query returns data", async () => {
-  await cluster.apply(autoscaler("arena", 3));
+  await cluster.apply(autoscaler("arena", THREE_SERVERS));
   const matchmaker = new Matchmaker(cluster, "arena", [apiAllocator(cluster), await mtlsAllocator(cluster)]);
   await matchmaker.progress(3).finally(() => matchmaker.stop());
   for (const expression of DASHBOARDS.flatMap(({ panels }) =>
@@ -99,13 +93,39 @@ test("every alert rule evaluates, and uses only metrics that exist", async () =>
 });
 
 test("an exhausted fleet and a broken autoscaler raise alerts", async () => {
-  await cluster.apply(autoscaler("missing", 3));
+  await cluster.apply(autoscaler("missing", THREE_SERVERS));
   for (let left = 2; left > 0; left--) await retry(() => apiAllocator(cluster)("arena"));
   await retry(async () => {
     await expect(apiAllocator(cluster)("arena")).rejects.toThrow("UnAllocated");
     expect(await activeAlerts()).toContain("StadionAllocationsFailing");
   }, 60_000);
   await untilActive("StadionFleetExhausted", "StadionAutoscalerAtMaximum", "StadionAutoscalerFailing");
+});
+
+test("a fleet with a Counter policy raises alerts only once it is full, and keeps its series when it is empty", async () => {
+  const alerts = async () => (await query('ALERTS{name="hub"}')).map(({ metric }) => metric.alertname).sort();
+  await startMatch(cluster, "hub", 1, { counters: { rooms: { capacity: 10 } } });
+  await cluster.apply(
+    autoscaler("hub", { type: "Counter", counter: { key: "rooms", bufferSize: 2, maxCapacity: 10 } }),
+  );
+  await retry(async () => {
+    expect(await query('stadion_fleet_joinable_slots{name="hub"} == 10')).toHaveLength(1);
+    expect(await query('agones_fleets_replicas_count{name="hub",type="ready"} == 0')).toHaveLength(1);
+  });
+  // Two more evaluations of the rules.
+  await sleep(4000);
+  await retry(async () => expect(await alerts()).toEqual([]));
+  await apiAllocator(cluster)("hub", {
+    selectors: [{ matchLabels: { "agones.dev/fleet": "hub" }, gameServerState: "Allocated" }],
+    counters: { rooms: { action: "Increment", amount: 10 } },
+  });
+  await retry(async () => expect(await alerts()).toEqual(["StadionAutoscalerAtMaximum", "StadionFleetExhausted"]));
+
+  await cluster.kubectl("delete", "fleetautoscaler/hub");
+  await cluster.kubectl("scale", "fleet/hub", "--replicas=0");
+  await cluster.kubectl("delete", "gameservers", "--selector=agones.dev/fleet=hub");
+  await sleep(8000);
+  expect(await query('agones_gameservers_count{fleet_name="hub",type="Allocated"} == 0')).toHaveLength(1);
 });
 
 test("a dead allocator raises an alert, which ends when the allocator is disabled", async () => {
