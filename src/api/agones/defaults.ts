@@ -92,7 +92,10 @@ function defaultStatus(status: GameServerStatus, spec: GameServerSpec, gates: Fe
   return filled(status, {
     state: status.state || (spec.ports?.some(needsHostPort) ? "PortAllocation" : "Creating"),
     ...(gates.PlayerTracking && {
-      players: filled(status.players ?? {}, spec.players ? { capacity: spec.players.initialCapacity ?? 0n } : {}),
+      players: filled(status.players ?? {}, {
+        count: status.players?.count ?? 0n,
+        capacity: (spec.players ? spec.players.initialCapacity : status.players?.capacity) ?? 0n,
+      }),
     }),
     eviction: evictable ? filled(spec.eviction ?? {}, { safe: "Always" }) : spec.eviction,
     ...(gates.CountsAndLists && spec.counters && { counters: spec.counters }),

@@ -33,6 +33,8 @@ export class StateDurations {
   }
 
   #began(entry: Entry | undefined, old: GameServer): number {
+    // A fleet's server is created in this state.
+    if (!entry && old.status?.state === "Creating") return 0;
     return entry && entry.state === old.status?.state ? entry.age : Number.NaN;
   }
 }

@@ -175,6 +175,14 @@ test("a state's duration is recorded when it ends, measured from creation or the
   expect(await sums()).toContain('{type="Creating",fleet_name="arena",namespace="default"} 3');
 });
 
+test("a server that is created with its ports has a duration for Creating", async () => {
+  const { gameServers, scrape } = setUp();
+  for (const state of ["Creating", "Scheduled"] as const) gameServers.put(inFleet("a", state));
+  expect(await scrape("gameserver_state_duration_sum")).toEqual([
+    '{type="Creating",fleet_name="arena",namespace="default"} 60',
+  ]);
+});
+
 test("no duration is recorded for a state whose start was not observed", async () => {
   const { gameServers, scrape } = setUp();
   gameServers.put(inFleet("a", "Scheduled"));

@@ -5,17 +5,15 @@ import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import type { JsonObject } from "#api/meta/json.ts";
-import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { apiAllocator, assertPlaying, fleet, send, serversOf, untilReady } from "../pod-cluster/games.ts";
+import { apiAllocator, assertPlaying, send, serversOf, untilReady } from "../pod-cluster/games.ts";
+import { fleetWithPrelude } from "../pod-cluster/manifests.ts";
 import { NODE_ADDRESS } from "../pod-cluster/sandbox.ts";
 
 const cluster = await PodCluster.connect();
@@ -36,19 +34,8 @@ const backend = createServer((_, response) => {
 const buildOf = ({ metadata }: GameServer): string | undefined => metadata.labels?.build;
 const since = (started: number): string => `${((performance.now() - started) / 1000).toFixed(1)} s`;
 
-/** Applies a fleet of the example game, which first runs the JavaScript in `prelude`. */
-function applyFleet(name: string, replicas: number, build: string, prelude = ""): Promise<void> {
-  const example = fleet(name, replicas);
-  const [game] = (example as unknown as Fleet).spec.template.spec.template.spec.containers;
-  const command = [
-    "node",
-    `--import=data:text/javascript,${encodeURIComponent(prelude)}`,
-    "/app/simple-game-server.mjs",
-  ];
-  const containers = [{ ...game, command } as unknown as JsonObject];
-  const template = { metadata: { labels: { build } }, spec: { template: { spec: { containers } } } };
-  return cluster.apply(applyMergePatch(example, { spec: { template } }) as JsonObject);
-}
+const applyFleet = (name: string, replicas: number, build: string, prelude = ""): Promise<void> =>
+  cluster.apply(fleetWithPrelude(name, replicas, build, prelude));
 
 const untilComplete = (name: string, stableRevision: number): Promise<void> =>
   retry(async () => {

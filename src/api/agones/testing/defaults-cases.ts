@@ -166,13 +166,13 @@ const statuses: readonly DefaultsCase[] = [
     name: "initializes status.players when the spec has no players",
     given: manifest(),
     gates: { PlayerTracking: true },
-    expectedFields: { "status.players": {} },
+    expectedFields: { "status.players": { count: 0n, capacity: 0n } },
   },
   {
     name: "copies the initial player capacity to the status",
     given: manifest({ players: { initialCapacity: 8n } }),
     gates: { PlayerTracking: true },
-    expectedFields: { "status.players": { capacity: 8n } },
+    expectedFields: { "status.players": { count: 0n, capacity: 8n } },
   },
   {
     name: "leaves status.players unset when PlayerTracking is off",
