@@ -88,7 +88,7 @@ export const autoscalerOf = (day: Day): JsonObject => ({
 export function allocationOf(day: Day, step: Extract<Step, { type: "match" | "join" | "rejoin" }>): JsonObject {
   const matchLabels = { [FLEET_LABEL]: fleetName(day), ...("build" in step && { build: step.build }) };
   const allocation = { apiVersion: "allocation.agones.dev/v1", kind: "GameServerAllocation", metadata: {} };
-  const room = rooms(day, { action: "Increment", amount: 1 }, { addValues: ["match"] });
+  const room = rooms(day, { action: "Increment", amount: 1n }, { addValues: ["match"] });
   if (step.type === "match") return { ...allocation, spec: { selectors: [{ matchLabels }], ...room } };
   const players = step.type === "join" ? { minAvailable: 1 } : { containsValue: step.player };
   const selectors = [{ matchLabels, gameServerState: "Allocated", lists: { players } }, { matchLabels }];

@@ -189,10 +189,10 @@ class Play {
     return this.#games.servers("Allocated").filter(({ status }) => status?.nodeName === node).length;
   }
 
+  /** The last undisturbed node is spared, because no system can serve without one. */
   #busiestNode(): string | undefined {
     const disturbed = new Set(this.#disturbed.values());
-    return this.#nodes
-      .filter((node) => !disturbed.has(node))
-      .sort((a, b) => this.#matchesOn(b) - this.#matchesOn(a))[0];
+    const nodes = this.#nodes.filter((node) => !disturbed.has(node));
+    return nodes.length > 1 ? nodes.sort((a, b) => this.#matchesOn(b) - this.#matchesOn(a))[0] : undefined;
   }
 }
