@@ -22,7 +22,11 @@ function failedOn(...names: string[]) {
 
 test("one server at a time tries a node again, and a node without further failures is forgotten", () => {
   const nodes = failedOn("a", "b");
-  const at = (seconds: number) => nodes.next(seconds * 1000).join();
+  const at = (seconds: number) =>
+    nodes
+      .forBatch(1, seconds * 1000)
+      .flat()
+      .join();
   expect([9, 10, 10].map(at)).toEqual(["a,b", "b", "a,b"]);
   nodes.onFailed(on("a", "b"), failure(15_000));
   expect([20, 25, 25, 120, 120].map(at)).toEqual(["b,a", "a", "b,a", "", ""]);
@@ -32,18 +36,37 @@ test("a Ready server clears its node, unless games fail there after Ready", () =
   const nodes = failedOn("a");
   nodes.onFailed(on("b"), failure(0, true));
   for (const name of ["a", "b"]) nodes.onReady(on(name));
-  expect(nodes.next(0)).toEqual(["b"]);
+  expect(nodes.forBatch(1, 0).flat()).toEqual(["b"]);
 });
 
 test("if every node is avoided, those that do not fail again are cleared", () => {
   const nodes = failedOn("good", "bad-1", "bad-2");
   for (const name of ["bad-1", "bad-2"]) nodes.onFailed(on(name, "good,bad-1,bad-2"), failure(6000));
-  expect(nodes.next(6000)).toEqual(["bad-1", "bad-2"]);
+  expect(nodes.forBatch(1, 6000).flat()).toEqual(["bad-1", "bad-2"]);
 });
 
 test("an outage on many nodes keeps the list short", () => {
-  const avoided = failedOn(...Array.from({ length: 1000 }, (_, index) => `node-${index}`)).next(0);
+  const avoided = failedOn(...Array.from({ length: 1000 }, (_, index) => `node-${index}`))
+    .forBatch(1, 0)
+    .flat();
   expect([avoided.length, avoided.at(-1)]).toEqual([16, "node-999"]);
+});
+
+test.each([
+  ["three failed starts", 3, 15_000],
+  ["an outage", 24, 20_000],
+])("after %s, no healthy node gets much more than its share", async (_, replicas, outageMs) => {
+  const { world, traffic } = await fixed(0, { spec: { scheduling: "Distributed" }, startMs: 10_000, turnMs: 2500 });
+  for (const name of ["node-2", "node-3", "node-4"]) await world.nodes.add(name);
+  traffic.behavesAs = () => "exits";
+  await world.scale("arena", replicas);
+  await traffic.idle(outageMs);
+  traffic.behavesAs = () => undefined;
+  await world.scale("arena", 24);
+  await traffic.idle(40_000);
+  expect(await traffic.ready()).toHaveLength(24);
+  const byNode = Map.groupBy(await world.servers(), ({ status }) => status?.nodeName);
+  expect(Math.max(...byNode.values().map(({ length }) => length))).toBeLessThanOrEqual(9);
 });
 
 describe("after a failed start on the only node", () => {

@@ -5,6 +5,8 @@ import { avoidedNodesOf } from "#rules/pod/avoided-nodes.ts";
 const AVOID_MS = 90_000;
 /** The pause between retries. `stadion status` needs their failures to tell a bad node from an outage that has ended. */
 const RETRY_PAUSE_MS = 10_000;
+/** Each failure on a node keeps this many servers of a batch away, so that a few crashes cannot skew a large scale-up. */
+const SERVERS_PER_FAILURE = 2;
 const MAX_NODES = 16;
 
 interface Failure {
@@ -14,6 +16,12 @@ interface Failure {
   readonly calledReady: boolean;
 }
 
+/** A node's latest failure. */
+interface Entry extends Failure {
+  /** The failures that are held against the node. */
+  count: number;
+}
+
 /**
  * The nodes on which one set's starts have just failed. Failures keep such a node the emptiest, so the scheduler would give it
  * every replacement. New servers avoid these nodes, except that one at a time tries the node with the oldest failure again.
@@ -21,37 +29,50 @@ interface Failure {
  * The state is in memory only. Times are milliseconds since the epoch.
  */
 export class BadNodes {
-  /** The latest failure on each node, oldest first. */
-  readonly #failures = new Map<string, Failure>();
+  /** By node, with the oldest failure first. */
+  readonly #entries = new Map<string, Entry>();
   #nextRetryAt = 0;
 
   onFailed(server: GameServer, failure: Failure): void {
     const node = server.status?.nodeName;
     if (!node) return;
-    // The scheduler found no other node, so the list may hide the working ones, as after an outage.
+    this.#expire(failure.at);
+    const count = (this.#entries.get(node)?.count ?? 0) + 1;
+    // The scheduler found no other node, so the list may hide the working ones.
     const avoided = avoidedNodesOf(server);
     if (avoided.includes(node))
-      for (const [name, { at }] of this.#failures)
-        if (avoided.includes(name) && at <= failure.at - failure.lifeMs) this.#failures.delete(name);
-    this.#failures.delete(node);
-    this.#failures.set(node, failure);
-    const [oldest = ""] = this.#failures.keys();
-    if (this.#failures.size > MAX_NODES) this.#failures.delete(oldest);
+      for (const [name, entry] of this.#entries)
+        if (avoided.includes(name) && entry.at <= failure.at - failure.lifeMs) entry.count = 0;
+    this.#entries.delete(node);
+    this.#entries.set(node, { ...failure, count });
+    const [oldest = ""] = this.#entries.keys();
+    if (this.#entries.size > MAX_NODES) this.#entries.delete(oldest);
   }
 
-  /** A game has called Ready. That clears its node, unless the failed one got as far. */
+  /** A game has called Ready. If one had failed there before that point, the cause may have been an outage, so the others count less too. */
   onReady({ status }: GameServer): void {
     const node = status?.nodeName ?? "";
-    if (!this.#failures.get(node)?.calledReady) this.#failures.delete(node);
+    if (this.#entries.get(node)?.calledReady !== false) return;
+    this.#entries.delete(node);
+    for (const entry of this.#entries.values()) entry.count = Math.min(entry.count, 1);
   }
 
-  /** The nodes that the next server should avoid. Call it once for each server. */
-  next(now: number): readonly string[] {
-    for (const [node, { at, lifeMs }] of this.#failures) if (now >= at + lifeMs + AVOID_MS) this.#failures.delete(node);
-    const nodes = [...this.#failures.keys()];
-    const [oldest] = this.#failures.values();
-    if (!oldest || now < Math.max(this.#nextRetryAt, oldest.at + RETRY_PAUSE_MS)) return nodes;
-    this.#nextRetryAt = now + oldest.lifeMs + RETRY_PAUSE_MS;
-    return nodes.slice(1);
+  /** For each of `size` new servers, the nodes that it should avoid. */
+  forBatch(size: number, now: number): readonly (readonly string[])[] {
+    this.#expire(now);
+    const bad = [...this.#entries].filter(([, { count }]) => count > 0);
+    const lists = Array.from({ length: size }, (_, position) =>
+      bad.filter(([, { count }]) => position < SERVERS_PER_FAILURE * count).map(([node]) => node),
+    );
+    const oldest = bad[0]?.[1];
+    if (oldest && now >= Math.max(this.#nextRetryAt, oldest.at + RETRY_PAUSE_MS)) {
+      this.#nextRetryAt = now + oldest.lifeMs + RETRY_PAUSE_MS;
+      lists[0]?.shift();
+    }
+    return lists;
+  }
+
+  #expire(now: number): void {
+    for (const [node, { at, lifeMs }] of this.#entries) if (now >= at + lifeMs + AVOID_MS) this.#entries.delete(node);
   }
 }

@@ -10,6 +10,7 @@ import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
 import { type FailedStart, type PodEvidence, podEvidence, stuckAfter, timeLeft } from "#rules/fleet/start-problems.ts";
@@ -293,12 +294,14 @@ class SetReconciler {
     const [failures, isTracked] = items[0] ? [memory.replacementFailures, isReplacement] : [memory.failures, isRegular];
     const [now, began] = [clock.now(), clock.monotonic()];
     const errors: unknown[] = [];
-    const avoids = safeguardsOf(this.#fleetOf(set) ?? set).avoidsBadNodes && mayAvoidNodes(set);
+    // On a full cluster there is no choice, and Karpenter before 1.5 adds no node for a Pod with this preference.
+    const avoids = safeguardsOf(this.#fleetOf(set) ?? set).avoidsBadNodes && mayAvoidNodes(set) && !lacksNodes(set);
+    const avoided = avoids ? memory.badNodes.forBatch(items.length, now) : [];
     failures.onCreating(items.length, now);
     await forEachConcurrently(
       limits.creationParallelism,
-      items,
-      (marked) => memory.requests.create(set, testSeconds, marked, avoids ? memory.badNodes.next(now) : []),
+      [...items.entries()],
+      ([position, marked]) => memory.requests.create(set, testSeconds, marked, avoided[position] ?? []),
       errors,
     );
     failures.track(this.#servers.ownedBy(set).filter(isTracked), now);
