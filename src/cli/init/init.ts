@@ -75,7 +75,11 @@ export async function initGame(
   const printNotes = (): void => {
     if (conflict) terminal.err(`Warning: --ready-on-port: ${conflict}.`);
     for (const warning of [...warnings, ...saveWarnings(options)]) terminal.err(`Warning: ${warning}`);
-    for (const note of [...(copy ? copyNotes(name, build) : []), ...planned.notes, ...optionNotes(command, options)])
+    for (const note of [
+      ...(copy ? [...copyNotes(name, build), "On Kubernetes, also mount a persistent volume at that path."] : []),
+      ...planned.notes,
+      ...optionNotes(command, options),
+    ])
       terminal.err(`Note: ${note}`);
   };
   if (filename === "-") {

@@ -14,6 +14,7 @@ import { SNAPSHOT_ID, type Snapshot } from "#api/stadion/image-map.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { copyTree, inside, listTree, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { Semaphore } from "#runtime/semaphore.ts";
 import { StadionError } from "../errors.ts";
 import { realPath } from "./paths.ts";
 
@@ -21,6 +22,8 @@ import { realPath } from "./paths.ts";
 const SKIPPED_NAMES = [".git", ".stadion"];
 /** A command has this long to apply the fleet that uses its snapshot. */
 const GRACE_MS = 30_000;
+/** A file system commits concurrent flushes together. */
+const CONCURRENT_FLUSHES = 16;
 
 export const snapshotsFolder = (dataDir: string): string => resolve(dataDir, "build-snapshots");
 export const snapshotFolder = (dataDir: string, { id }: Snapshot): string => join(snapshotsFolder(dataDir), id);
@@ -117,10 +120,12 @@ async function store(
       throw new Error(
         `${changed.path} changed meanwhile. Let the build finish, and keep logs and saves in another folder`,
       );
-    for (const { path, kind } of entries) {
+    const flushes = new Semaphore(CONCURRENT_FLUSHES);
+    const flushEntry = async ({ path, kind }: TreeEntry): Promise<void> => {
       signal?.throwIfAborted();
       if (kind !== "link") await flush(join(partial, path));
-    }
+    };
+    await Promise.all(entries.map((entry) => flushes.run(() => flushEntry(entry))));
     await touch(partial);
     await flush(partial);
     await rename(partial, folder).catch(async (error: unknown) => {

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { removeTree } from "#runtime/file-tree.ts";
+import { copyTree, listTree, NoRoomError, removeTree } from "#runtime/file-tree.ts";
 import { BuildCopies } from "./build-copies.ts";
 
 function setUp() {
@@ -55,4 +55,12 @@ test("a copy is deleted with whatever its game made, but not through a link", as
   chmodSync(copy, 0o500);
   await removeTree(scratch);
   expect([existsSync(scratch), readdirSync(snapshot)]).toEqual([false, ["game"]]);
+});
+
+test("a copy that would fill the disk is refused before it starts", async () => {
+  const { snapshot, scratch } = setUp();
+  // No file has this name, so no file system can make a reflink of it.
+  const entries = (await listTree(snapshot)).map((entry) => ({ ...entry, path: "huge", size: 2 ** 52 }));
+  await expect(copyTree(snapshot, entries, join(scratch, "build"))).rejects.toThrow(NoRoomError);
+  expect(readdirSync(scratch)).toEqual([]);
 });
