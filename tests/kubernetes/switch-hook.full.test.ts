@@ -23,7 +23,10 @@ const upgrade = (flags: string, agones = {}) =>
   call("helm", `upgrade agones ${CHART} --install --values=- ${flags}`, { agones });
 
 const leftovers = () =>
-  call("kubectl", "get clusterrolebinding/agones-controller:system:auth-delegator pdb/agones-extensions-pdb --ignore-not-found --output=json");
+  call(
+    "kubectl",
+    "get clusterrolebinding/agones-controller:system:auth-delegator pdb/agones-extensions-pdb --ignore-not-found --output=json",
+  );
 
 async function plan(agones = {}) {
   const { hooks, info } = JSON.parse(await upgrade("--dry-run=server --output=json", agones));
@@ -59,9 +62,16 @@ test("it is skipped, with a warning, while its pull secret does not exist", asyn
   });
 });
 
-test("it has the controller's image, placement and pull secret, and passes the restricted level", async () => {
+test("it has the controller's image, placement and pull secret, and passes the same policies", async () => {
   await call("kubectl", "create secret generic registry");
   await call("kubectl", "label namespace agones-system pod-security.kubernetes.io/enforce=restricted");
+  const spec = { limits: [{ type: "Container", min: { cpu: "50m", memory: "128Mi" } }] };
+  await call("kubectl", "create --filename=-", {
+    apiVersion: "v1",
+    kind: "LimitRange",
+    metadata: { name: "min" },
+    spec,
+  });
   const placement = { nodeSelector: { pool: "system" }, tolerations: [{ key: "system", operator: "Exists" }] };
   const { hooks } = await plan({
     requireDedicatedNodes: true,
@@ -80,7 +90,10 @@ test("it has the controller's image, placement and pull secret, and passes the r
 
 test("a full quota fails the switch at once, and Helm 3 can roll that back", async () => {
   await call("kubectl", "create quota full --hard=pods=0");
-  await call("kubectl", 'patch quota full --subresource=status --patch={"status":{"hard":{"pods":0},"used":{"pods":0}}}');
+  await call(
+    "kubectl",
+    'patch quota full --subresource=status --patch={"status":{"hard":{"pods":0},"used":{"pods":0}}}',
+  );
   await expect(upgrade("--timeout=5m", SINGLE)).rejects.toThrow(/pre-upgrade hooks failed.*exceeded quota/s);
   expect(await call("helm3", "rollback agones 1")).toContain("success");
 });

@@ -5,6 +5,7 @@ import { timeZoneError } from "#api/autoscaling/schedule.ts";
 import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { blocker, type Finding, nameOf, warning } from "./finding.ts";
 import { listAt, valueAt } from "./helm-values.ts";
 import { containerOf, gameNamespaces, type Snapshot, sidecarsMay, webhookSecrets } from "./snapshot.ts";
@@ -111,7 +112,7 @@ export function* checkFleets({ fleets, autoscalers }: Snapshot): Generator<Findi
   );
   for (const fleet of fleets) {
     const subject = nameOf("Fleet", fleet);
-    if (fleet.spec?.replicas === 1 && fleet.spec.strategy?.type !== "Recreate" && !growing.has(subject))
+    if (fleet.spec?.replicas === 1 && safeguardsOf(fleet).fallsBack && !growing.has(subject))
       yield warning(
         "SingleServerFleet",
         subject,

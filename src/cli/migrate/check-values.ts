@@ -70,6 +70,14 @@ export function* checkValues(snapshot: Snapshot): Generator<Finding> {
       `Revision ${pending.revision} is ${pending.status}, so Helm refuses another upgrade.`,
       "Wait for it to finish, or roll back to the deployed revision.",
     );
+  const helmRelease = deployments.get("controller")?.metadata.labels?.["helm.toolkit.fluxcd.io/name"];
+  if (typeof helmRelease === "string")
+    yield warning(
+      "FluxReinstall",
+      `HelmRelease ${helmRelease}`,
+      "By default, Flux uninstalls a release whose chart gets another name. That would delete every game server.",
+      'First set spec.upgrade.chartNameChangeStrategy to InPlaceUpdate. See "With Flux" in the migration guide.',
+    );
   if (!values && gaps.has("values")) return;
   yield* chartFindings(values, "values");
   if (deployments.get("controller")?.spec?.replicas === 1 && valueAt(values, "agones.controller.replicas") !== 1)

@@ -25,6 +25,22 @@ test("an installation without findings is reported as ready", async () => {
   });
 });
 
+test("a release that Flux manages gets a warning, even if its values cannot be read", async () => {
+  const deployments = [deployment("controller", {}, { labels: { "helm.toolkit.fluxcd.io/name": "games" } })];
+  const found = ["values warning FluxReinstall HelmRelease games"];
+  expect(await check({ deployments })).toMatchObject({ result: "ready", found });
+  expect(await check({ deployments, secrets: [] })).toMatchObject({ result: "incomplete", found });
+});
+
+test("a fleet of one gets no warning without safeguards", async () => {
+  const annotations = { "stadion.dev/safeguards": "false" };
+  const fleets = [named("on"), named("off", "default", { annotations })].map((metadata) => ({
+    metadata,
+    spec: { replicas: 1 },
+  }));
+  expect((await check({ fleets })).found).toEqual(["fleets warning SingleServerFleet Fleet default/on"]);
+});
+
 test("values come from the deployed revision, or from --values", async () => {
   const old = {
     agones: {

@@ -77,7 +77,7 @@ const endedForGood = ({ name, state }: ContainerStatus, pod: Pod): boolean =>
  * Without sidecar containers, a Pod never fails on its own: it waits for ports indefinitely and its containers restart.
  * A restart is harmless before the server is Ready; afterwards the match is lost.
  */
-function restartError(gameServer: GameServer, pod: Pod, { product }: PodRules): string | undefined {
+function restartError(gameServer: GameServer, pod: Pod, { gates, product }: PodRules): string | undefined {
   const unschedulable = pod.status?.conditions?.find(
     ({ type, reason }) => type === "PodScheduled" && reason === "Unschedulable",
   )?.message;
@@ -85,7 +85,7 @@ function restartError(gameServer: GameServer, pod: Pod, { product }: PodRules): 
   if (pod.status?.phase === "Succeeded") return "the game container has exited";
   const game = gameOf(pod);
   if (!game || !agreeOnReadyContainer(gameServer, pod)) return undefined;
-  if (!endedForGood(game, pod) && !hasLostGame(gameServer, pod)) return undefined;
+  if (!endedForGood(game, pod) && !hasLostGame(gameServer, pod, gates)) return undefined;
   const state = game.state?.terminated ? game.state : game.lastState;
   return containerFailure({ ...game, ...(state && { state }) }) ?? `container ${game.name} has exited`;
 }

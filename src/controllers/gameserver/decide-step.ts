@@ -140,7 +140,7 @@ function decideScheduled({ gameServer, pod, node }: StepSnapshot, rules: PodRule
 function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): Step {
   if (!pod) return waitFor("Pod in the cache");
   const become = (there: GameServer, ...notes: Note[]): Step => {
-    const marked = usesSidecarContainers(pod, rules.gates) ? there : withReadyContainer(there, pod);
+    const marked = usesSidecarContainers(pod, rules.gates) ? there : withReadyContainer(there, pod, rules);
     if ("type" in marked) return marked;
     // An event for each run would add a fifth to a match's API requests.
     if (runOf(marked) > 1) return write(asReady(marked), ...notes);
@@ -186,8 +186,8 @@ function placed(
  * Without sidecar containers, the kubelet restarts the game container. The ID of the container that became Ready is
  * recorded once, on the Pod and then on the server. A different ID later means that the match was lost.
  */
-function withReadyContainer(gameServer: GameServer, pod: Pod): GameServer | Step {
-  if (hasLostGame(gameServer, pod)) return waitFor("server to be marked Unhealthy");
+function withReadyContainer(gameServer: GameServer, pod: Pod, { gates }: PodRules): GameServer | Step {
+  if (hasLostGame(gameServer, pod, gates)) return waitFor("server to be marked Unhealthy");
   const { annotations } = gameServer.metadata;
   const game = pod.status?.containerStatuses?.find(({ name }) => name === gameServer.spec.container);
   const containerId = annotations?.[READY_CONTAINER_ID_ANNOTATION] ?? (game?.state?.running && game.containerID);

@@ -14,11 +14,16 @@ import { isBeforeReady } from "#api/agones/gameserver/predicates.ts";
 import type { Container, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { readMatch } from "#rules/match/read.ts";
 
+type Gates = Pick<FeatureGates, "SidecarContainers">;
+
+/** The kubelet rounds times down to seconds. */
+const ROUNDING_MS = 1000;
+
 const hasSidecar = (containers: readonly Container[] = []): boolean =>
   containers.some(({ name }) => name === SIDECAR_NAME);
 
 /** Whether the Pod was built with `SidecarContainers`. Only a Pod without an SDK sidecar follows the current gate. */
-export const usesSidecarContainers = ({ spec }: Pod, gates: Pick<FeatureGates, "SidecarContainers">): boolean =>
+export const usesSidecarContainers = ({ spec }: Pod, gates: Gates): boolean =>
   hasSidecar(spec.initContainers) || (gates.SidecarContainers && !hasSidecar(spec.containers));
 
 export const gameOf = ({ metadata, status }: Pod): ContainerStatus | undefined =>
@@ -30,7 +35,7 @@ export const agreeOnReadyContainer = (gameServer: GameServer, pod: Pod): boolean
   pod.metadata.annotations?.[READY_CONTAINER_ID_ANNOTATION];
 
 /** Without sidecar containers: whether the game has exited since its server was first Ready or Allocated. */
-export function hasLostGame(gameServer: GameServer, pod: Pod): boolean {
+export function hasLostGame(gameServer: GameServer, pod: Pod, gates: Gates): boolean {
   const { state, lastState, containerID } = gameOf(pod) ?? {};
   if (!(state?.terminated || lastState?.terminated) || !agreeOnReadyContainer(gameServer, pod)) return false;
   const { [READY_CONTAINER_ID_ANNOTATION]: ready, [LAST_ALLOCATED_ANNOTATION]: allocated } =
@@ -39,7 +44,7 @@ export function hasLostGame(gameServer: GameServer, pod: Pod): boolean {
   if (isBeforeReady(gameServer) && !returnsToReady) return false;
   // A container that waits for its restart still has its old ID.
   if (state?.terminated || state?.waiting) return true;
-  return containerID !== ready && !restartedBeforeMatch(gameServer, pod);
+  return containerID !== ready && !(gates.SidecarContainers && restartedBeforeMatch(gameServer, pod));
 }
 
 /**
@@ -47,9 +52,11 @@ export function hasLostGame(gameServer: GameServer, pod: Pod): boolean {
  * Only two machines' clocks can tell. If they excuse a crash by mistake, the game's next `Ready()` ends the server.
  */
 function restartedBeforeMatch(gameServer: GameServer, pod: Pod): boolean {
-  if (gameServer.status?.state !== "Allocated" || !hasSidecar(pod.spec.containers)) return false;
+  const { state } = gameServer.status ?? {};
+  // A reservation records no start.
+  if (state !== "Allocated") return state === "Reserved";
   const exitedAt = Date.parse(gameOf(pod)?.lastState?.terminated?.finishedAt ?? "");
-  return exitedAt < (lastAllocatedAt(gameServer) ?? Number.POSITIVE_INFINITY);
+  return exitedAt + ROUNDING_MS <= (lastAllocatedAt(gameServer) ?? Number.POSITIVE_INFINITY);
 }
 
 /** Undefined after an allocation by a direct update, which leaves no time, or that of an earlier match. */

@@ -4,7 +4,8 @@ import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { containerOf, GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
 
-const [BEFORE, ALLOCATED, AFTER] = ["2030-01-01T09:00:00Z", "2030-01-01T10:00:00.5Z", "2030-01-01T10:00:01Z"];
+// The kubelet rounds `AFTER` down.
+const [BEFORE, ALLOCATED, AFTER] = ["2030-01-01T09:00:00Z", "2030-01-01T10:00:00.5Z", "2030-01-01T10:00:00Z"];
 const exit = (finishedAt = AFTER, exitCode = 1) => ({ terminated: { exitCode, finishedAt } });
 const exited = (exitCode = 1) => ({ containerStatuses: [containerOf(exit(AFTER, exitCode), "docker://1")] });
 const restarted = (at: string, id = "docker://2") => ({
@@ -66,32 +67,6 @@ describe.each([true, false])("a Pod whose sidecar is a regular container, with S
 
   // 0.6.0 recorded no container for a server that it took over while Scheduled.
   describe.each(["Ready", "Scheduled"] as const)("that was first taken over while %s", (state) => {
-    async function missedRestart() {
-      const { rig, takeOver, allocate } = await inherit([false, gate], state);
-      await rig.podStatus(restarted(BEFORE));
-      await allocate();
-      await takeOver();
-      return rig;
-    }
-
-    test("keeps a match that began after an unnoticed restart", async () => {
-      expect(await (await missedRestart()).state()).toBe("Allocated");
-    });
-
-    test("keeps such a match if a direct update began it", async () => {
-      const { rig, takeOver } = await inherit([false, gate], state);
-      await rig.podStatus(restarted(BEFORE));
-      await rig.setState("Allocated");
-      await takeOver();
-      expect(await rig.state()).toBe("Allocated");
-    });
-
-    test("is Unhealthy after the next crash in that match", async () => {
-      const rig = await missedRestart();
-      await rig.podStatus(restarted(AFTER, "docker://3"));
-      expect(await rig.state()).toBe("Unhealthy");
-    });
-
     test("is never Ready again after a crash while no controller ran", async () => {
       const { rig, takeOver, allocate } = await inherit([false, gate], state);
       await allocate();
@@ -112,6 +87,37 @@ describe.each([true, false])("a Pod whose sidecar is a regular container, with S
     });
   });
 });
+
+describe.each(["Ready", "Scheduled"] as const)(
+  "a restart that 0.6.0 missed in a Pod that it took over while %s",
+  (state) => {
+    test("ends no later match, but the next crash does", async () => {
+      const { rig, takeOver, allocate } = await inherit([false, true], state);
+      await rig.podStatus(restarted(BEFORE));
+      await allocate();
+      await takeOver();
+      expect(await rig.state()).toBe("Allocated");
+      await rig.podStatus(restarted(AFTER, "docker://3"));
+      expect(await rig.state()).toBe("Unhealthy");
+    });
+
+    test.each([
+      ["Allocated", true, "Allocated"],
+      ["Reserved", true, "Reserved"],
+      ["Allocated", false, "Unhealthy"],
+      ["Reserved", false, "Unhealthy"],
+    ] as const)(
+      "leaves a server that is %s since an unknown time, with the gate %s, %s",
+      async (inUse, gate, expected) => {
+        const { rig, takeOver } = await inherit([false, gate], state);
+        await rig.podStatus(restarted(BEFORE));
+        await rig.setState(inUse);
+        await takeOver();
+        expect(await rig.state()).toBe(expected);
+      },
+    );
+  },
+);
 
 describe.each([true, false])("a Pod with a native sidecar, with SidecarContainers=%s", (gate) => {
   test.each(["Always", "OnFailure"])("may restart its game with the policy %s", async (restartPolicy) => {

@@ -85,8 +85,17 @@ describe.each([
     for (const match of matches) await crash(match);
   }
 
-  async function switchBack() {
+  async function switchBack({ wasFinished = false } = {}) {
     await cluster.helm("rollback", RELEASE, "1", "--history-max=0");
+    if (!wasFinished)
+      await cluster.kubectl(
+        "rollout",
+        "restart",
+        "deployment",
+        "agones-allocator",
+        "agones-extensions",
+        `--namespace=${SYSTEM}`,
+      );
     await cluster.untilServing();
     await expectAgonesToScale();
   }
@@ -186,7 +195,7 @@ describe.each([
 
   test("after the switch back, Stadion's matches go on, and their ends and crashes are noticed", async () => {
     const [ending, crashing] = stadionMatches as [Match, Match];
-    await switchBack();
+    await switchBack({ wasFinished: true });
     for (const match of stadionMatches) await assertPlaying(cluster, match);
     await crash(crashing);
     await send(ending, "EXIT");

@@ -31,10 +31,6 @@ spec:
     - name: controller
       {{- include "stadion.container" (list . "controller") | nindent 6 }}
       args: [--version]
-      {{- /* It must fit beside the running controllers. It has no priority class, so it preempts no game. */}}
-      resources:
-        requests: {cpu: 10m, memory: 64Mi}
-        {{- with ($values.resources | default dict).limits }}
-        limits: {{ pick . "cpu" "memory" | toJson }}
-        {{- end }}
+      {{- /* A LimitRange that admits the controller admits these. Without its priority class, the Pod preempts no game. */}}
+      resources: {{ $values.resources | default (pick (include "stadion.controller" . | fromYaml) "requests") | toJson }}
 {{- end }}
