@@ -6,6 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 
@@ -57,6 +58,24 @@ export function strandedServers(view: FleetView): readonly GameServer[] {
     const wouldMove = MOVABLE.some((each) => each === eligibility);
     return wouldMove ? !allowsMoves(fleet) : eligibility === ELIGIBILITY.nodeNotReady;
   });
+}
+
+/**
+ * Without safeguards, the Ready servers on a lost node are neither replaced nor allocated. A policy that sees only totals would take
+ * them for a buffer, so they count as Allocated, which they would become on Agones.
+ */
+export function withLostServersInUse(view: FleetView): FleetView {
+  const { fleet, eligibilityOf } = view;
+  if (safeguardsOf(fleet).movesIdleServers) return view;
+  const { readyReplicas = 0, allocatedReplicas = 0 } = fleet.status ?? {};
+  const lost = strandedServers(view).filter((server) => eligibilityOf?.(server).rank === "Never");
+  const count = Math.min(readyReplicas, lost.length);
+  const status = {
+    ...fleet.status,
+    readyReplicas: readyReplicas - count,
+    allocatedReplicas: allocatedReplicas + count,
+  };
+  return { ...view, fleet: { ...fleet, status } };
 }
 
 /** For policies that see only totals: the fleet without the free slots of its avoided servers in use. */

@@ -2,7 +2,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
 import { type FleetAutoscaleResponse, type FleetAutoscaleReview, reviewOf } from "#api/autoscaling/review.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { withoutAvoidedSlots } from "./decide-avoided.ts";
+import { withLostServersInUse, withoutAvoidedSlots } from "./decide-avoided.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";
 import type { EntryFailure, Evaluation } from "./decide-status.ts";
@@ -59,7 +59,7 @@ async function sizeOf(link: LinkPolicy, place: number, options: EvaluateOptions)
   const decision = decidePolicy(link, options);
   if (decision.type === "inactive") return undefined;
   if (decision.type === "size") return decision.size;
-  const fleet = withoutAvoidedSlots(options.view);
+  const fleet = withoutAvoidedSlots(withLostServersInUse(options.view));
   options.signal.throwIfAborted();
   const review: FleetAutoscaleReview = reviewOf(fleet, options.uid(), options.gates, options.waiting?.servers);
   const { scale, replicas } = await options.reviewers.of(place, decision).review(review, options.signal);
