@@ -1,7 +1,9 @@
 /** Decides how many servers each set of a fleet should have, and which sets are no longer needed. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { decideCarry, type Sizes } from "./decide-carry.ts";
 import { isBehind } from "./decide-health.ts";
+import { earlierRevisionOf } from "./decide-outcomes.ts";
 import { withOverflow } from "./decide-overflow.ts";
 import type { RolloutPlan } from "./decide-rollout.ts";
 import { decideShrink, maxSurge, replicaCounts, type ShrinkSnapshot, sum } from "./decide-shrink.ts";
@@ -34,8 +36,16 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
-  const sizes = roll({ ...mature, old, fix, replacing, isDraining }, sizing.keepsOne);
+  const isIrreversible = lacksSafeguards(fleet, plan);
+  const sizes = roll({ ...mature, old, fix, replacing, isDraining, isIrreversible }, sizing.keepsOne);
   return withOverflow(sizes, { ...plan, fleet });
+}
+
+/** Also true if they were turned on during this rollout, which then has a working old build but no fallback. */
+function lacksSafeguards(fleet: Fleet, { old, rollout }: RolloutPlan): boolean {
+  const isWorking = (set: GameServerSet): boolean =>
+    set.spec.replicas > 0 && earlierRevisionOf(rollout, set)?.outcome === "Stable";
+  return !safeguardsOf(fleet).fallsBack || (rollout.stableGameServerSet === undefined && old.some(isWorking));
 }
 
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {

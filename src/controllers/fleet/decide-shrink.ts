@@ -34,6 +34,8 @@ export interface ShrinkSnapshot {
   readonly replacing?: number;
   /** New servers may find no node, so none may be unavailable and the update uses only its surge. */
   readonly isDraining?: boolean;
+  /** No old set will grow back if the new build fails, so a moment without Ready servers must not scale one away. */
+  readonly isIrreversible?: boolean;
 }
 
 /** How many servers a rolling update may add above `spec.replicas`. */
@@ -74,11 +76,14 @@ interface Budget {
  */
 export function decideShrink(snapshot: ShrinkSnapshot): ReadonlyMap<GameServerSet, number> {
   const targets = new Map<GameServerSet, number>();
+  if (snapshot.isIrreversible && awaitsNewServers(snapshot)) return targets;
+  const { ready, busy } = replicaCounts(snapshot.current);
+  const mayEmpty = snapshot.fix && (!snapshot.isIrreversible || ready + busy > 0);
   let budget = initialBudget(snapshot);
   for (const set of snapshot.old) {
     const counts = replicaCounts(set);
     const size = smallestSize(counts, budget);
-    const target = targetFor(counts, size, budget, snapshot.fix);
+    const target = targetFor(counts, size, budget, mayEmpty);
     if (target !== counts.spec) targets.set(set, target);
     budget = {
       ready: budget.ready - (readyAfter(counts) - readyAfter(counts, size)),
@@ -87,6 +92,12 @@ export function decideShrink(snapshot: ShrinkSnapshot): ReadonlyMap<GameServerSe
     };
   }
   return targets;
+}
+
+/** As on Agones, no old set shrinks while the new servers that are not up yet would use up a step. */
+function awaitsNewServers({ fleet, current, replacing = 0 }: ShrinkSnapshot): boolean {
+  const { spec, ready, busy } = replicaCounts(current);
+  return spec - ready - busy - replacing >= (fleet.status?.readyReplicas ?? 0) - minReadyAfterStep(fleet);
 }
 
 function initialBudget({ fleet, fix, replacing = 0, isDraining, ...sets }: ShrinkSnapshot): Budget {

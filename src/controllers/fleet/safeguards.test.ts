@@ -5,6 +5,7 @@ import { MAINTENANCE_TAINT } from "#rules/gameserver/leaving-node.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon, SPOT_TAINT, taint } from "#tests/controller-harness/node-changes.ts";
+import { policyFleet, servePolicy } from "#tests/controller-harness/policy-fleet.ts";
 import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 
 async function open(size: number, options: Parameters<typeof fixed>[1] = {}, start = fixed) {
@@ -39,6 +40,19 @@ describe("a release", () => {
     expect((await traffic.rollout()).message).toMatch(/retrying at once$/);
     expect(whyNotApplicable(await traffic.fleet(), "abort")).toContain("undo the rollout instead");
     expect(await release("good", 30_000)).toEqual([times(4, "good"), "Complete"]);
+  });
+
+  test.each([
+    ["hangs", "false"],
+    ["exits", "false"],
+    ["hangs", "true"],
+  ])("that %s keeps the old build through a rush, if the annotation is then %s", async (version, value) => {
+    const { traffic, annotate, release } = await open(4, { matchMs: 10_000 });
+    await release(version, 10_000);
+    await annotate("safeguards", value);
+    for (let each = 0; each < 3; each++) await traffic.request();
+    await traffic.idle(50_000);
+    expect(await traffic.ready()).toEqual(times(3, "good"));
   });
 
   test("gives added replicas the new build", async () => {
@@ -124,6 +138,18 @@ test("a cordon moves no server and closes no lobby, unless the narrower annotati
   await annotate("cordon-grace-seconds", "60");
   await traffic.request();
   expect(await nodesOf("Allocated")).toEqual(["node-1", "node-2"]);
+});
+
+test("a webhook does not take the servers of a lost node for a buffer", async () => {
+  const url = await servePolicy(({ allocatedReplicas = 0 }) => ({ scale: true, replicas: allocatedReplicas + 2 }));
+  const { world, pass, startMatch } = await policyFleet({ policy: { type: "Webhook", webhook: { url } } });
+  const annotations = { "stadion.dev/safeguards": "false" };
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, metadata: { ...fleet.metadata, annotations } }));
+  await pass(20);
+  await world.nodes.add("node-2");
+  await taint(world.api.client, "node-1", "node.kubernetes.io/unreachable", { effect: "NoExecute" });
+  await pass(40);
+  expect(await startMatch()).toMatchObject({ gameServer: { status: { nodeName: "node-2" } } });
 });
 
 describe("on a terminating node", () => {
