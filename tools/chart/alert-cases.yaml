@@ -136,7 +136,7 @@ tests:
       - expr: count(ALERTS{alertname="StadionDrainForgotten", alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: "{}", value: 1 }]
-  - name: a fleet without Ready servers is exhausted, unless its policy counts slots and some are free
+  - name: a fleet without Ready servers is exhausted, unless its policy counts slots and enough are free
     input_series:
       - { series: 'agones_fleets_replicas_count{name="roomy", type="ready"}', values: 0+0x15 }
       - { series: 'agones_fleets_replicas_count{name="roomy", type="desired"}', values: 2+0x15 }
@@ -145,7 +145,9 @@ tests:
       - { series: 'agones_fleets_replicas_count{name="duels", type="ready"}', values: 0+0x15 }
       - { series: 'agones_fleets_replicas_count{name="duels", type="desired"}', values: 2+0x15 }
       - { series: 'stadion_fleet_joinable_slots{name="roomy"}', values: 280+0x15 }
-      - { series: 'stadion_fleet_joinable_slots{name="full"}', values: 0+0x15 }
+      - { series: 'stadion_fleet_joinable_slots{name="full"}', values: 1+0x15 }
+      - { series: 'stadion_fleet_buffer_slots{name="roomy"}', values: 50+0x15 }
+      - { series: 'stadion_fleet_buffer_slots{name="full"}', values: 50+0x15 }
       - { series: 'agones_fleet_lists{name="duels", type="allocated_count"}', values: 4+0x15 }
       - { series: 'agones_fleet_lists{name="duels", type="allocated_capacity"}', values: 20+0x15 }
     interval: 1m

@@ -3,8 +3,12 @@
  * @module-tag slow
  */
 import { expect, test } from "vitest";
+import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { inState, versionOf } from "#tests/controller-harness/arena.ts";
+import { changeObject } from "#tests/controller-harness/changes.ts";
 import { cordon, setReady, taint } from "#tests/controller-harness/node-changes.ts";
 import {
   type PolicyFleetOptions,
@@ -12,6 +16,7 @@ import {
   type Slots,
   servePolicy,
 } from "#tests/controller-harness/policy-fleet.ts";
+import { freeRooms } from "#tests/controller-harness/traffic.ts";
 
 interface Policy {
   readonly options: (url: string) => PolicyFleetOptions;
@@ -313,4 +318,83 @@ test("a chain names its failed entry for as long as it fails, without a warning"
   response = { scale: false };
   expect(await message()).not.toContain("failed");
   expect(world.recorder.events.filter(({ type }) => type === "Warning")).toEqual([]);
+});
+
+/** Changes a server as its game would. */
+const asGame = ({ world }: Rig, { metadata }: GameServer, state: GameServerState, rooms: object) =>
+  changeObject(world.api.client, GAMESERVERS, metadata.name ?? "", (server) => ({
+    ...server,
+    status: { ...server.status, state, counters: { rooms } },
+  }));
+
+/** A fleet of four servers with a buffer of 16, just after a sync. The next is due in 20 s. */
+async function betweenSyncs(slots: Slots) {
+  const sync = { type: "FixedInterval", fixedInterval: { seconds: 24 } } as const;
+  const rig = await policyFleet({ policy: bySlots("counters", { maxCapacity: 99_000n }), slots, sync });
+  await rig.pass(4);
+  return { ...rig, servers: inState(await rig.world.servers(), "Ready") };
+}
+
+test.each([
+  [1n, true],
+  [64n, true],
+  [1n, false],
+  [64n, false],
+])(
+  "one match's capacity of %s is not expected of new servers (after a return to Ready: %s)",
+  async (capacity, returns) => {
+    const rig = await betweenSyncs({ kind: "counters", template: 4n });
+    for (let match = 0; match < (returns ? 4 : 3); match++) await rig.startMatch();
+    const [last] = inState(await rig.world.servers(), returns ? "Allocated" : "Ready") as [GameServer];
+    await asGame(rig, last, returns ? "RequestReady" : "Ready", { capacity });
+    await rig.pass(2);
+    await asGame(rig, last, "Allocated", { capacity, count: capacity });
+    await rig.pass(22);
+    expect(await rig.size()).toBe(8);
+  },
+);
+
+test.each([
+  ["the game's capacity, after a restart", fromGame, 4n, true],
+  ["a smaller capacity from their matches", { kind: "counters", template: 4n }, 2n, false],
+] as const)(
+  "servers that return to Ready keep the buffer beside an avoided server: %s",
+  async (_, slots, capacity, restarts) => {
+    const rig = await betweenSyncs(slots);
+    const { world, pass, servers } = rig;
+    for (const _ of servers) await rig.startMatch();
+    for (const server of servers) await asGame(rig, server, "RequestReady", { capacity });
+    await pass(2);
+    // Like a match on a cordoned node, a world has free slots that do not count.
+    await rig.startMatch();
+    const [{ metadata }] = inState(await world.servers(), "Allocated") as [GameServer];
+    await changeObject(world.api.client, GAMESERVERS, metadata.name ?? "", (server) => withWorld(server, "island"));
+    if (restarts) {
+      await world.stopControllers();
+      world.startControllers();
+    }
+    await pass(80);
+    const free = inState(await world.servers(), "Ready").reduce((sum, server) => sum + freeRooms(server), 0);
+    expect(free).toBeGreaterThanOrEqual(16);
+    expect(free).toBeLessThan(20);
+  },
+);
+
+test.each([
+  ["the new build", 20],
+  ["both builds", 0],
+])("an undo recovers from a capacity above the maximum that %s had set", async (_, seconds) => {
+  const slots: Slots = { kind: "counters", template: 4n };
+  const { traffic, pass, startMatch } = await policyFleet({ policy: bySlots("counters"), slots });
+  await startMatch();
+  await pass(seconds);
+  for (const [version, game] of [
+    ["good2", 1000n],
+    ["good", 4n],
+  ] as const) {
+    slots.game = game;
+    await traffic.release(version);
+    await pass(90);
+  }
+  expect(await traffic.ready()).toEqual(Array(4).fill("good"));
 });

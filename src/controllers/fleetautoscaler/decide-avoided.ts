@@ -15,8 +15,8 @@ export interface FleetServers {
   /** The fleet's sets. Default: none is outdated. */
   readonly sets?: readonly GameServerSet[];
   readonly servers: () => readonly GameServer[];
-  /** The server that was Ready most recently, as it was then. */
-  readonly lastReady?: GameServer | undefined;
+  /** Each set's most recently started server, as it was when it became Ready. */
+  readonly lastStarted?: readonly GameServer[];
 }
 
 export interface FleetView extends FleetServers {

@@ -17,7 +17,7 @@ import {
   strandedServers,
 } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
-import { decideNewServer, outdatedSets } from "./decide-new-server.ts";
+import { decideNewServer, isUnused, outdatedSets } from "./decide-new-server.ts";
 import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 
 /** The inputs for scaling up and down. */
@@ -109,10 +109,15 @@ function inUse(
   const room = fresh.capacity - fresh.count;
   const stranded = new Set(strandedServers(view).slice(0, room > 0n ? Number(ceilDiv(buffer, room)) : 0));
   const totals = { replicas: 0n, count: 0n, capacity: 0n };
+  let shrunken = 0n;
   for (const server of view.servers()) {
     const { count, capacity } = fillOf(kind, server.status, key) ?? NOTHING;
     const isReady = server.status?.state === "Ready" && !isBeingDeleted(server);
-    const isOccupied = isReady && count > 0n && capacity - count < room;
+    // A server that kept a smaller capacity from its last match is not worth a new one. Those beyond the buffer may go.
+    const isShrunken =
+      isReady && count === 0n && capacity > 0n && !isUnused(server) && !avoided.has(server) && shrunken < buffer;
+    const isOccupied = isReady && (count > 0n || isShrunken) && capacity - count < room;
+    if (isOccupied && isShrunken) shrunken += capacity;
     if (isDeletable(server) && !isOccupied && !stranded.has(server)) continue;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
     const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;

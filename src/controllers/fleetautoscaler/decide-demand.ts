@@ -53,7 +53,7 @@ export function decideDemand(
 ): ReadonlyMap<string, FleetDemand> {
   const targets = fleets.map(({ fleet, reported = fleet, headroom, lacksNodes }) => ({
     name: fleet.metadata.name ?? "",
-    // A Ready server may still have the capacity of its last match, so a request that only the template suits counts too.
+    // The reported capacities are a prediction, so a request that only the template suits counts too.
     candidates: [...new Set([reported, fleet])].map(newServer),
     headroom,
     lacksNodes,

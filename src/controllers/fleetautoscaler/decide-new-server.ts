@@ -3,6 +3,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { isControlledBy } from "#api/meta/object.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
 import { type CapacityKind, type Fill, type FleetServers, fillOf } from "./decide-avoided.ts";
@@ -32,24 +33,41 @@ function predict(
 ): Fill | undefined {
   const template = fillOf(kind, revision.spec.template.spec, key);
   if (!template) return undefined;
-  const outdated = outdatedSets(view);
-  const inState = (state: string) => view.servers().filter(({ status }) => status?.state === state);
-  const isOwn = (server: GameServer) =>
-    (outdated.find((set) => isControlledBy(server, set)) ?? view.fleet) === revision;
+  const { fleet, sets = [], lastStarted = [] } = view;
+  const isIn = (some: readonly GameServerSet[]) => (server: GameServer) =>
+    some.some((set) => isControlledBy(server, set));
+  const own = sets.filter((set) => (revision === fleet ? hasTemplateOf(fleet, set) : set === revision));
+  const isOwn = own.length === 0 ? (server: GameServer) => !isIn(sets)(server) : isIn(own);
   const declaresSame = ({ spec }: GameServer) => fillOf(kind, spec, key)?.capacity === template.capacity;
-  const ready = inState("Ready");
-  let samples = ready.filter((server) => isOwn(server) && !isBeingDeleted(server));
-  if (samples.length === 0) samples = ready.concat(view.lastReady ?? []).filter(declaresSame);
-  // By its template, such a fleet could never add the server that would show the real capacity.
-  if (samples.length === 0 && max !== undefined && template.capacity > max)
-    samples = inState("Allocated").filter(declaresSame);
-  const usable = samples
-    .map(({ status }) => fillOf(kind, status, key)?.capacity ?? 0n)
-    .filter((each) => each > template.count);
-  // If most servers have no room, a fleet that counted on the others' capacity would grow without end.
-  const capacity = 2 * usable.length >= samples.length ? typical(usable) : undefined;
-  return { count: template.count, capacity: capacity ?? template.capacity };
+  const capacityOf = (samples: readonly GameServer[]): bigint => {
+    const usable = samples
+      .map(({ status }) => fillOf(kind, status, key)?.capacity ?? 0n)
+      .filter((each) => each > template.count);
+    // If most servers have no room, a fleet that counted on the others' capacity would grow without end.
+    return (2 * usable.length >= samples.length && typical(usable)) || template.capacity;
+  };
+  const exceedsMax = (capacity: bigint) => max !== undefined && capacity > max;
+
+  const unused = view.servers().filter((server) => isUnused(server) && isOwn(server));
+  if (unused.length > 0) return { ...template, capacity: capacityOf(unused) };
+
+  const remembered = lastStarted.filter(lastStarted.some(isIn(own)) ? isIn(own) : declaresSame);
+  const capacity = capacityOf(remembered);
+  // No new server could ever correct a capacity above the maximum.
+  if (remembered.length > 0) return exceedsMax(capacity) ? template : { ...template, capacity };
+
+  // After a restart, only used servers may be left. Their capacity may be a match's, so it counts only if it adds servers, which
+  // then show the real one. Running matches count only if the template would never let the fleet add a server.
+  const states = exceedsMax(template.capacity) ? ["Ready", "Allocated"] : ["Ready"];
+  const used = capacityOf(
+    view.servers().filter((server) => states.includes(server.status?.state ?? "") && declaresSame(server)),
+  );
+  return used < template.capacity ? { ...template, capacity: used } : template;
 }
+
+/** Ready for its game's first match. A server that returns to Ready keeps the capacity of its last one. */
+export const isUnused = (server: GameServer): boolean =>
+  server.status?.state === "Ready" && !isBeingDeleted(server) && readMatch(server).isFirstOfRun;
 
 /** The lower of the median and the mean, so that a few large servers do not shrink the buffer, and a few small ones do not multiply it. */
 function typical(capacities: readonly bigint[]): bigint | undefined {

@@ -1,4 +1,5 @@
 import { Gauge, type Registry } from "prom-client";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { buffersOf } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -9,8 +10,9 @@ import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { fillOf } from "../fleetautoscaler/decide-avoided.ts";
-import { effectivePolicy } from "../fleetautoscaler/decide-behavior.ts";
+import { type CapacityKind, entryOf, fillOf } from "../fleetautoscaler/decide-avoided.ts";
+import { boundsOf, effectivePolicy } from "../fleetautoscaler/decide-behavior.ts";
+import { bufferOf } from "../fleetautoscaler/decide-size.ts";
 import { type ControllerInformers, serversOfFleet } from "../informers.ts";
 import { autoscalerLabels } from "./autoscaler-samples.ts";
 
@@ -22,7 +24,7 @@ interface CapacitySources extends Omit<ControllerInformers, "pods"> {
 
 /** The gauges that tell alerts whether a fleet has run out, whichever unit its policy counts in. */
 export function capacityMetrics(registry: Registry, sources: CapacitySources): void {
-  const { autoscalers, fleets, nodes, taints, clock } = sources;
+  const { autoscalers, nodes, taints } = sources;
   new Gauge({
     name: "stadion_autoscaler_at_maximum",
     help: "1 while maxReplicas or maxCapacity keeps a fleet smaller than its policy asks for",
@@ -42,29 +44,63 @@ export function capacityMetrics(registry: Registry, sources: CapacitySources): v
     const node = nodes.lister.get(server.status.nodeName ?? "");
     return eligibilityOf(server, node ? nodeAvailability(node, taints) : "Available", undefined).rank !== "Never";
   };
-  new Gauge({
-    name: "stadion_fleet_joinable_slots",
-    help: "Free slots on Allocated game servers that take new players. Only for fleets with a Counter or List policy",
-    labelNames: ["name", "namespace"],
-    registers: [registry],
-    collect() {
-      this.reset();
-      const byFleet = Map.groupBy(
-        autoscalers.lister.list(),
-        ({ metadata, spec }) => `${metadata.namespace}/${spec.fleetName}`,
-      );
-      for (const [key, own] of byFleet) {
-        const [fleet, acting] = [fleets.lister.get(key), actingAutoscaler(own, clock.now())];
-        if (!fleet || !acting) continue;
-        // A webhook in a chain has no unit, so its fallback's applies.
-        const unit = [effectivePolicy(acting) ?? {}, acting.spec.policy].flatMap(buffersOf)[0]?.unit;
-        if (!unit || unit.kind === "server") continue;
-        const free = serversOfFleet(sources, fleet)
-          .filter(isJoinable)
-          .flatMap(({ status }) => fillOf(unit.kind, status, unit.key) ?? [])
-          .reduce((sum, { count, capacity }) => sum + Math.max(0, Number(capacity - count)), 0);
-        this.set({ name: fleet.metadata.name, namespace: fleet.metadata.namespace }, free);
-      }
-    },
+  const slotGauge = (name: string, help: string, read: (fleet: SlotFleet) => number) =>
+    new Gauge({
+      name,
+      help: `${help}. Only for fleets with a Counter or List policy`,
+      labelNames: ["name", "namespace"],
+      registers: [registry],
+      collect() {
+        this.reset();
+        for (const each of slotFleets(sources)) {
+          const { name, namespace } = each.fleet.metadata;
+          this.set({ name, namespace }, read(each));
+        }
+      },
+    });
+  slotGauge("stadion_fleet_buffer_slots", "The free slots that a fleet's bufferSize asks for", bufferSlots);
+  slotGauge(
+    "stadion_fleet_joinable_slots",
+    "Free slots on Allocated game servers that take new players",
+    ({ fleet, kind, key }) =>
+      serversOfFleet(sources, fleet)
+        .filter(isJoinable)
+        .flatMap(({ status }) => fillOf(kind, status, key) ?? [])
+        .reduce((sum, { count, capacity }) => sum + Math.max(0, Number(capacity - count)), 0),
+  );
+}
+
+interface SlotFleet {
+  readonly fleet: Fleet;
+  readonly autoscaler: FleetAutoscaler;
+  readonly kind: CapacityKind;
+  readonly key: string;
+  readonly bufferSize: number | string;
+}
+
+/** The fleets whose acting autoscaler counts slots. */
+function slotFleets({ autoscalers, fleets, clock }: CapacitySources): SlotFleet[] {
+  const byFleet = Map.groupBy(
+    autoscalers.lister.list(),
+    ({ metadata, spec }) => `${metadata.namespace}/${spec.fleetName}`,
+  );
+  return [...byFleet].flatMap(([key, own]) => {
+    const [fleet, autoscaler] = [fleets.lister.get(key), actingAutoscaler(own, clock.now())];
+    if (!fleet || !autoscaler) return [];
+    // A webhook in a chain has no unit, so its fallback's applies.
+    const [buffer] = [effectivePolicy(autoscaler) ?? {}, autoscaler.spec.policy].flatMap(buffersOf);
+    return buffer && buffer.unit.kind !== "server"
+      ? { fleet, autoscaler, ...buffer.unit, bufferSize: buffer.bufferSize }
+      : [];
   });
+}
+
+function bufferSlots({ fleet: { status }, autoscaler, kind, key, bufferSize }: SlotFleet): number {
+  const inUse = entryOf(kind === "counter" ? status?.counters : status?.lists, key)?.allocatedCount ?? 0n;
+  try {
+    return Number(bufferOf(bufferSize, inUse, boundsOf(autoscaler, undefined)));
+  } catch {
+    // Admission does not validate a size inside a schedule. The autoscaler reports the error.
+    return 0;
+  }
 }

@@ -396,6 +396,7 @@ test.each<[string, FleetAutoscaler["spec"]["policy"], string | undefined]>([
       status: { lastAppliedPolicy },
     });
     expect(/^stadion_fleet_joinable_slots\S+ (.*)/m.exec(await registry.metrics())?.[1]).toBe(slots);
+    expect(/^stadion_fleet_buffer_slots\S+ (.*)/m.exec(await registry.metrics())?.[1]).toBe(slots && "2");
   },
 );
 

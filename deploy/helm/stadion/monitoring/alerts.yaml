@@ -35,15 +35,15 @@ groups:
         annotations:
           summary: The health check {{ $labels.check }} is failing on {{ $labels.instance }}.
       - alert: StadionFleetExhausted
-        # With a Counter or List policy, a fleet needs no Ready server while its Allocated ones have room.
+        # With a Counter or List policy, a fleet needs no Ready server while its Allocated ones hold the buffer.
         expr: >-
           max by (namespace, name) (agones_fleets_replicas_count{type="ready"}) == 0
           and max by (namespace, name) (agones_fleets_replicas_count{type="desired"}) > 0
-          unless max by (namespace, name) (stadion_fleet_joinable_slots) > 0
+          unless max by (namespace, name) (stadion_fleet_joinable_slots >= stadion_fleet_buffer_slots) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Fleet {{ $labels.namespace }}/{{ $labels.name }} has no game server for new players.
+          summary: Fleet {{ $labels.namespace }}/{{ $labels.name }} has no Ready game servers.
       - alert: StadionRolloutAborted
         expr: stadion_fleet_rollout_phase{phase="Aborted"} == 1
         labels: {severity: warning}
