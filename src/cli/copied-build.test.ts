@@ -62,7 +62,7 @@ test("the program and its script run from the copy, however they are written", a
 });
 
 test("a path that may name the saves is refused, and nothing is stored", async () => {
-  const { release, home, store } = await setUp();
+  const { release, run, home, store } = await setUp();
   symlinkSync("build", "current");
   const build = `${home}/build`;
   for (const word of [
@@ -74,9 +74,26 @@ test("a path that may name the saves is refused, and nothing is stored", async (
     `cat "${build}/map"`,
     `${home}/current/world`,
     "--save=../world",
+    "-d../world",
+    "cat ../world",
   ])
     expect(await release(["./game", word])).toMatchObject({ code: 2, err: expect.stringContaining(word) });
+  for (const flag of ["--env", "--parameter"])
+    expect(await run(`run --copy build ${flag} SAVES=../world -- ./game`)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("SAVES leads out"),
+    });
   expect(existsSync(store)).toBe(false);
+});
+
+test("a release warns if a rebuild has removed the link to the saves", async () => {
+  const { release } = await setUp();
+  mkdirSync("world");
+  symlinkSync("../world", "build/world");
+  await release();
+  expect((await release()).err).not.toContain("Warning");
+  rmSync("build/world");
+  expect((await release()).err).toMatch(/^Warning: .*build\/world is no longer a link/);
 });
 
 test("an older agent is given no copied build, and could not start in one", async () => {

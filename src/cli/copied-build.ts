@@ -38,18 +38,17 @@ export function copiedCommand(
     if (at === 0) return isProgramPath(word) ? placeFile(folder, word, programFile(word)) : word;
     return at === script ? placeFile(folder, word) : word;
   });
-  const problem = pathProblem(folder, command);
+  const variables = [...env, ...Object.entries(parameter).map(([name, value]) => ({ name, value }))];
+  const problem = pathProblem(folder, command, variables);
   if (problem) throw new StadionError("Usage", problem);
-  const misplaced = command
-    .slice(1)
-    .map(valueIn)
-    .filter((path) => statOf(path) && !statOf(resolve(folder, path)));
+  const values = [...command.slice(1).map(valueIn), ...variables.map(({ value }) => value)];
+  const misplaced = values.filter((path) => statOf(path) && !statOf(resolve(folder, path)));
   const warnings = [
     ...misplaced.map(
       (path) =>
         `${shellWord(path)} is not in ${folder}, and a relative path starts in the server's copy of that folder. For saves, use an absolute path`,
     ),
-    ...variableWarnings(folder, [...env, ...Object.entries(parameter).map(([name, value]) => ({ name, value }))]),
+    ...variableWarnings(folder, variables),
   ];
   return { folder, command, warnings };
 }

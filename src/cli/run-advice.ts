@@ -10,6 +10,7 @@ import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentPort } from "#local/agent.ts";
+import { canUndo } from "#rules/fleet/rollout.ts";
 import type { WrapperOptions } from "#wrapper/options.ts";
 import { gamePorts, portAdvice } from "./run-ports.ts";
 
@@ -59,8 +60,8 @@ export async function unmetCondition(
     .join("\n");
 }
 
-/** What to do if a new version fails while servers of an earlier one run. `undo` is the command that rolls back. */
-export async function besideOldServers(
+/** What to do if a new version fails. `undo` is the command that rolls back. */
+export async function failedReleaseAdvice(
   client: Client,
   namespace: string,
   fleet: string,
@@ -70,8 +71,12 @@ export async function besideOldServers(
   const { items } = await client.list(GAMESERVERS, { namespace, labelSelector: `${FLEET_LABEL}=${fleet}` });
   // A server of an earlier build that never became Ready is nothing to roll back to.
   const old = items.filter((server) => !isCurrent(server) && isActive(server));
-  if (old.length === 0) return undefined;
-  const isRecreate = (await client.get(FLEETS, namespace, fleet)).spec.strategy?.type === "Recreate";
+  const stored = await client.get(FLEETS, namespace, fleet);
+  if (old.length === 0)
+    return !items.some(isActive) && canUndo(stored, stored.status?.rollout?.gameServerSet)
+      ? `  To roll back, run: ${undo}`
+      : undefined;
+  const isRecreate = stored.spec.strategy?.type === "Recreate";
   const inUse = old.filter((server) => !isDeletable(server)).length;
   const running =
     old.length === 1 ? "1 server of the previous version is" : `${old.length} servers of earlier versions are`;

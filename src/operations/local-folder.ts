@@ -7,6 +7,7 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { StatusError } from "#api/meta/status.ts";
 import {
   type ImageCommand,
+  isFromManifest,
   LOCAL_COPY_ANNOTATION,
   LOCAL_FOLDER_ANNOTATION,
   mappedCommand,
@@ -66,8 +67,8 @@ export async function folderNotes(client: Client, applied: Applied): Promise<str
 }
 
 export const copyNotes = (fleet: string, folder: string): string[] => [
-  `Each server of fleet ${fleet} runs in its own copy of ${folder}. Whatever the game saves there is deleted with the server.`,
-  `To keep saves, give the game an absolute path outside that folder, such as ${resolve(folder, "..", `${fleet}-saves`)}.`,
+  `Each server of fleet ${fleet} runs in its own copy of ${folder}. Whatever the game saves there, or at any relative path, is deleted with the server.`,
+  `Saves need an absolute path outside that folder. If yours have none yet, move them to one, such as ${resolve(folder, "..", `${fleet}-saves`)}.`,
 ];
 
 interface MapOptions {
@@ -102,7 +103,7 @@ export async function mapLocalFolder(
   const { image = "", command = [], args = [] } = game;
   const images = await loadImages(client);
   const mapped = mappedCommand(images, image);
-  if (mapped && !mapped.fromManifest) {
+  if (mapped && !isFromManifest(mapped)) {
     if (isCopied)
       warned(
         `Fleet "${manifest.metadata.name}": ${LOCAL_COPY_ANNOTATION} is ignored, because ${image} has a mapping of its own`,
@@ -117,9 +118,15 @@ export async function mapLocalFolder(
   const cwd = resolve(dirname(file ?? "."), folder);
   const problem = problemOf(cwd, command[0]);
   const released = await releasedSnapshot(client, image, mapped, isCopied);
+  const before = preview.before as Fleet | undefined;
+  const running = before && mappedCommand(images, gameOf(before.spec.template).image ?? "");
   if (isCopied) {
     await options.beforeCopy?.();
-    await mapSnapshot(client, { game, folder: cwd, problem, released }, { ...options, dataDir, manifest: file });
+    await mapSnapshot(
+      client,
+      { game, folder: cwd, problem, released, running },
+      { ...options, dataDir, manifest: file },
+    );
     return image;
   }
   if (problem) {
@@ -129,8 +136,6 @@ export async function mapLocalFolder(
   if (mapped && !mapped.snapshot && mapped.cwd !== cwd)
     warned(`new servers of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
   const mapping = await folderMapping(cwd, [...command, ...args], command.slice(0, 1));
-  const before = preview.before as Fleet | undefined;
-  const running = before && mappedCommand(images, gameOf(before.spec.template).image ?? "");
   if (running && changedFiles(recordedBuild(mapped), mapping.build).length > 0)
     warned(
       `the files of image ${image} have changed since it was last applied. Give each build its own tag and folder`,

@@ -23,6 +23,8 @@ export interface Snapshot {
   readonly id: string;
   /** The folder that it was taken from. */
   readonly source: string;
+  /** The paths of its first links to folders outside it, where a game may keep its saves. */
+  readonly links?: readonly string[];
 }
 
 export const SNAPSHOT_ID: RegExp = /^[0-9a-f]{32}$/;
@@ -43,7 +45,12 @@ export interface ImageCommand {
   readonly appliedBuild?: Build;
   /** True if `apply` made it for `LOCAL_FOLDER_ANNOTATION`, and so may replace it. */
   readonly fromManifest?: boolean;
+  /** The same with a snapshot. It has its own key, so that the CLI of 0.6.0 leaves the mapping alone. */
+  readonly copiedFromManifest?: boolean;
 }
+
+export const isFromManifest = (mapping: ImageCommand): boolean =>
+  !!(mapping.fromManifest ?? mapping.copiedFromManifest);
 
 export type ImageMap = Readonly<Record<string, ImageCommand>>;
 
@@ -100,7 +107,7 @@ export const isBuiltInImage = (image: string): boolean => SIMPLE_GAME_SERVER.tes
 /** Looks an image up by its exact name, then by its name without a tag. The user's own mappings come first. */
 export function mappedCommand(map: ImageMap, image: string): ImageCommand | undefined {
   const found = [image, withoutTag(image)].flatMap((name) => (Object.hasOwn(map, name) && map[name]) || []);
-  return found.find(({ fromManifest }) => !fromManifest) ?? found[0];
+  return found.find((mapping) => !isFromManifest(mapping)) ?? found[0];
 }
 
 /**

@@ -19,6 +19,7 @@ import { changeImages, imagesOf } from "#operations/images.ts";
 import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
+import { lostLinkWarnings } from "#operations/snapshots/paths.ts";
 import { scanBuild } from "#operations/snapshots/store.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -35,7 +36,7 @@ import {
   programName,
 } from "../game-options.ts";
 import { oneLine, textTable } from "../output.ts";
-import { besideOldServers, unmetCondition } from "../run-advice.ts";
+import { failedReleaseAdvice, unmetCondition } from "../run-advice.ts";
 import { chooseRunImage, forgetRunImages, isRunImage, mayBeAnotherGame } from "../run-images.ts";
 import { checkAddresses, pidOf } from "../run-ports.ts";
 import type { Session } from "../session.ts";
@@ -136,6 +137,8 @@ async function run(
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
     await build?.keep();
+    for (const warning of build ? lostLinkWarnings(previous?.snapshot, build.snapshot) : [])
+      terminal.err(`Warning: ${warning}`);
     await changeImages(client, (map) => ({ ...map, ...mappings }));
     const applied = await applyManifest(transport, wanted, options.namespace, resources, { changeCause });
     const { outcome, replacesServers } = applied;
@@ -202,13 +205,17 @@ async function run(
     const advice = [
       error.message,
       error instanceof StartsFailError && `  The fleet keeps retrying. For the whole log, run: ${logs}`,
-      await besideOldServers(client, options.namespace, fleet, isCurrent, undo).catch(() => undefined),
+      await failedReleaseAdvice(client, options.namespace, fleet, isCurrent, undo).catch(() => undefined),
     ];
     throw new StadionError("TimedOut", advice.filter(Boolean).join("\n"), { cause: error });
   });
   if (verifyingSince !== undefined)
     terminal.err(
       `  To wait until the build has passed its health check, run: ${session.commandPrefix} rollout status ${fleet}${namespaceFlag(options.namespace)}`,
+    );
+  if (servers[0] && !servers.some(isCurrent))
+    terminal.err(
+      `  No server runs the new build yet, because all are in use. To end a match or world now, which lets its game save, run: ${session.commandPrefix} delete gameserver ${servers[0].metadata.name}${namespaceFlag(options.namespace)}`,
     );
 
   const containers = await session.agent.containers();
@@ -262,7 +269,7 @@ async function existingFleet(client: Client, namespace: string, name: string): P
   if (!images.every((image) => isRunImage(image, name)))
     throw new StadionError(
       "Refused",
-      `fleet ${name} already exists and runs ${images.join(", ")}: choose another --name, or change the image and command in its manifest`,
+      `fleet ${name} already exists and runs ${images.join(", ")}: to release a build, change its manifest and apply it. For another game, choose another --name`,
     );
   return fleet;
 }

@@ -328,7 +328,7 @@ describe("run", () => {
     expect(await run("run --timeout 0 --name duels -- sh")).toEqual({
       code: 1,
       out: "",
-      err: "error: fleet duels already exists and runs game:1: choose another --name, or change the image and command in its manifest",
+      err: "error: fleet duels already exists and runs game:1: to release a build, change its manifest and apply it. For another game, choose another --name",
     });
     expect(Object.keys(await loadImages(client)).join()).not.toContain("duels");
   });

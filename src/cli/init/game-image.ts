@@ -121,7 +121,9 @@ function placeArgument(folder: string, arg: string, notes: string[]): string {
   const isLocalPath = isAbsolute(value) || (sep === "\\" && exists && value.includes(sep));
   const placed = own && isLocalPath ? flag + own + (value.endsWith("/") && own !== "./" ? "/" : "") : arg;
   if (placed.includes(folder + sep) || (exists && !own && !/^\/(dev\/.*|tmp\/?)?$/.test(value)))
-    notes.push(`${shellWord(arg)} names a path that the image will not have. Use a relative path inside this folder.`);
+    notes.push(
+      `${shellWord(arg)} names a path that the image will not have. For saves, mount a volume there. For a file of the build, use a relative path.`,
+    );
   if (/\b(127\.0\.0\.1|localhost)\b/.test(arg))
     notes.push(`${shellWord(arg)} names a loopback address. On Kubernetes, the game must listen on 0.0.0.0.`);
   return placed;

@@ -226,3 +226,14 @@ test("init warns of what loses the save of one world, and still writes its autos
   expect((await init("--strategy Recreate --replicas 1")).err).toMatch(/^Warning: the manifest has no volume.*$/);
   expect((await init("--strategy Recreate --replicas 3")).err).toBe("");
 });
+
+test("the wrapper of another version stays, and the new fleet gets its own", async () => {
+  await inGameFolder();
+  writeFileSync("bundle.mjs", "newer");
+  writeFileSync("stadion-wrap.mjs", "older");
+  expect(
+    await startCommand("init a --ready-on-log up -- ./game", undefined, { wrapper: "bundle.mjs" }).ended,
+  ).toMatchObject({ code: 0 });
+  const [, wrapper = ""] = (await writtenCommand()) ?? [];
+  expect([wrapper, "stadion-wrap.mjs"].map((file) => readFileSync(file, "utf8"))).toEqual(["newer", "older"]);
+});

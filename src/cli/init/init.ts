@@ -1,4 +1,6 @@
 /** Writes the files of `stadion init`, and says what to do with them. */
+
+import { hash } from "node:crypto";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
@@ -68,7 +70,8 @@ export async function initGame(
   const isWrapped = needsWrapper(command, options);
   const planned = await planImage({ command, folder: build, path, needsWrapper: isWrapped });
   const game = { ...planned, folder: relative(dirname(filename), build).replaceAll(sep, "/") || "." };
-  const plan = { ...options, image, game };
+  const wrapper = isWrapped && filename !== "-" ? await placeWrapper(installation, build) : undefined;
+  const plan = { ...options, image, game, wrapperFile: wrapper?.name };
   const { spec } = offlineAdmission(installation.version, systemClock.now())(FLEETS, fleetOf(plan));
   const { readyOnPort, protocol } = options;
   const conflict = typeof readyOnPort === "number" && sdkPortConflict(spec.template, readyOnPort, protocol);
@@ -99,13 +102,11 @@ export async function initGame(
     [recipe, dockerfile(planned.base, packaged)],
     [ignore, ignoreFile(folder, [dataDir, filename, recipe, ignore])],
   ];
-  if (isWrapped) {
-    const wrapper = await bundledWrapper(installation);
-    const file = join(packaged, WRAPPER_FILE);
+  if (wrapper) {
+    const file = join(packaged, wrapper.name);
     if (build !== folder)
       terminal.err(`Note: every build needs ${file}. If yours empties its folder, copy the file back.`);
-    // Another fleet in this folder may have the same copy.
-    if (wrapper !== (await readFile(file, "utf8").catch(() => ""))) files.push([file, wrapper]);
+    if (!wrapper.exists) files.push([file, wrapper.text]);
   }
   await createAll(files);
   const remote = kubernetes?.commandPrefix ?? `${programName()} --context "$(kubectl config current-context)"`;
@@ -123,6 +124,18 @@ ${firstMatch(remote, options)}`);
   for (const file of await readdir(build))
     if (/^\.env(?:\.|$)/.test(file))
       terminal.err(`Note: ${file} stays out of the image. Put its values in the manifest's env, or in a Secret.`);
+}
+
+/** Another fleet in the folder may have a copy already. If that is of another version, the new one gets its own name. */
+async function placeWrapper(
+  installation: Installation,
+  folder: string,
+): Promise<{ name: string; text: string; exists: boolean }> {
+  const text = await bundledWrapper(installation);
+  const read = (name: string) => readFile(join(folder, name), "utf8").catch(() => undefined);
+  const isTaken = ((await read(WRAPPER_FILE)) ?? text) !== text;
+  const name = isTaken ? `stadion-wrap-${hash("sha256", text).slice(0, 8)}.mjs` : WRAPPER_FILE;
+  return { name, text, exists: (await read(name)) === text };
 }
 
 /** In a clone, the CLI may run from the sources, but only the bundle works as a copy. */
@@ -152,7 +165,10 @@ function optionNotes(command: readonly string[], options: InitOptions): string[]
       "The command has no $(PORT), so the game must read its port from the variable PORT.",
     ...(env ?? [])
       .filter(({ value }) => value.includes(process.cwd()))
-      .map(({ name }) => `--env ${name} names a path that the image will not have. Use a relative path.`),
+      .map(
+        ({ name }) =>
+          `--env ${name} names a path that the image will not have. For saves, mount a volume there. For a file of the build, use a relative path.`,
+      ),
     env && "The manifest has the values of --env as plain text. Move any password to a Secret.",
     !image && "Without --image, the image's name is a placeholder. Replace it before you push.",
   ].filter((note) => typeof note === "string");

@@ -13,6 +13,7 @@ export interface FleetPlan extends GameOptions {
   readonly name: string;
   readonly namespace?: string;
   readonly image: string;
+  readonly wrapperFile?: string | undefined;
   /** Absent if the image's own entry point starts the game. `folder` is relative to the manifest. */
   readonly game?: { readonly command: readonly string[]; readonly folder: string; readonly architecture: string };
 }
@@ -46,7 +47,7 @@ export function fleetOf(plan: FleetPlan): KubeObject {
   const typed = game?.command ?? [];
   const isWrapped = needsWrapper(typed, plan);
   const launch = game && launchOf(plan, isWrapped);
-  const wrapper = isWrapped ? ["node", `./${WRAPPER_FILE}`, ...wrapperFlags(plan), "--"] : [];
+  const wrapper = isWrapped ? ["node", `./${plan.wrapperFile ?? WRAPPER_FILE}`, ...wrapperFlags(plan), "--"] : [];
   const isFixed = typeof readyOnPort === "number" && !typed.some((word) => word.includes("$(PORT)"));
   const requests = game ? { cpu: "100m", memory: "128Mi" } : { cpu: "20m", memory: "64Mi" };
   const command = game && [...wrapper, ...typed].map(escapeDollars);

@@ -77,7 +77,9 @@ async function describeStart(source: Source, fleet: Fleet, sets: readonly GameSe
   );
   const [{ hostPort, protocol = "UDP" } = {}] = server.spec.ports ?? [];
   const advice = hostPort && portAdvice(await source.openPorts(server), hostPort, { protocol });
-  const cause = advice ? `nothing listens on ${protocol} port ${hostPort}. ${advice}` : whyNotReady(server, pod);
+  const cause = advice
+    ? `nothing listens on ${protocol} port ${hostPort}, so the game is still loading or uses the wrong port. ${advice}`
+    : whyNotReady(server, pod);
   return [`Revision ${revision} is not Ready yet: ${name}: ${cause}`];
 }
 

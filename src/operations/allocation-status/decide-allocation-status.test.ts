@@ -418,3 +418,10 @@ test.for([
   const scene = { fleets: [{ ...world(1), status: { rollout } }], servers: [], sets: [set("new", 1, 0, "StartsFail")] };
   expect(decide(scene).causes[0]?.command).toBe(command);
 });
+
+test("after an undo, the restored revision is no reason to advise another", () => {
+  const earlierRevisions = [{ revision: 1, outcome: "Stable" } as const, { revision: 2, outcome: "Undone" } as const];
+  const rollout = { revision: 3, restoredRevision: 1, gameServerSet: "new", earlierRevisions };
+  const scene = { fleets: [{ ...world(1), status: { rollout } }], servers: [], sets: [set("new", 1, 0, "StartsFail")] };
+  expect(decide(scene).causes[0]?.command).toBe("why arena");
+});

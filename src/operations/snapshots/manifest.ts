@@ -12,7 +12,7 @@ import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
 import { changeImages } from "../images.ts";
 import { usedImages } from "../used-images.ts";
-import { pathProblem, variableWarnings } from "./paths.ts";
+import { lostLinkWarnings, pathProblem, variableWarnings } from "./paths.ts";
 import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
 
 const refused = (message: string): StadionError => new StadionError("Refused", message);
@@ -52,15 +52,17 @@ interface CopiedGame {
   /** Why the folder has no build that can run. */
   readonly problem: string | undefined;
   readonly released: Snapshot | undefined;
+  /** The mapping of the fleet's current image. */
+  readonly running: ImageCommand | undefined;
 }
 
 /** Maps the game's image to a snapshot of the folder, unless it has one. Throws `StadionError` if no server could start. */
 export async function mapSnapshot(
   client: Client,
-  { game: { image = "", command = [], args = [], workingDir, env }, folder, problem, released }: CopiedGame,
+  { game: { image = "", command = [], args = [], workingDir, env }, folder, problem, released, running }: CopiedGame,
   options: ScanOptions & { readonly dryRun?: boolean; readonly warned: (warning: string) => void },
 ): Promise<void> {
-  const badPath = pathProblem(folder, [...command, ...args], workingDir);
+  const badPath = pathProblem(folder, [...command, ...args], env, workingDir);
   if (badPath) throw refused(badPath);
   for (const warning of variableWarnings(folder, env)) options.warned(warning);
   const isKept = released && hasSnapshot(options.dataDir, released);
@@ -72,8 +74,9 @@ export async function mapSnapshot(
     if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
     return options.warned(`image ${image} keeps its snapshot, although ${change}`);
   }
+  for (const warning of lostLinkWarnings(running?.snapshot, snapshot)) options.warned(warning);
   if (options.dryRun) return;
   await keep();
-  const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, fromManifest: true };
+  const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };
   await changeImages(client, (map) => ({ ...map, [image]: mapping }));
 }

@@ -1,12 +1,20 @@
 /** Checks the paths in the command of a copied build, whose working directory is the server's copy. */
 import { realpathSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import type { Snapshot } from "#api/stadion/image-map.ts";
 import { inside } from "#runtime/file-tree.ts";
 import { shellWord } from "../hints.ts";
 
 /** An absolute path can begin a word, or follow a short flag or a separator, as in `-d/srv`, `--save=/srv` or a shell's command line. */
 const PATH_START = /(?<=^|^-\w+|[\s=:,;"'<>@])(?:\/|[A-Za-z]:[\\/])/g;
+/** A relative path that begins with `..`, in the same places. */
+const UPWARD_PATH = /(?<=^|^-\w+|[\s=:,;"'<>@])\.\.[\\/][^\s:,;"']*/g;
 const MAX_PATH_LENGTH = 4096;
+
+interface Variable {
+  readonly name: string;
+  readonly value?: string;
+}
 
 /** Resolves the links in an absolute path whose last parts may not exist. */
 export function realPath(path: string): string {
@@ -32,22 +40,37 @@ export function namesFolder(folder: string, text: string): boolean {
 /** The `VALUE` of `--flag=VALUE`, or else the whole word. */
 export const valueIn = (word: string): string => word.replace(/^[\w.+-]+=/, "");
 
-/** Why one of the words cannot be used with a copy of the folder. `workingDir` is the container's. */
-export function pathProblem(folder: string, words: readonly string[], workingDir = "."): string | undefined {
+/** Why a word or variable cannot be used with a copy of the folder. `workingDir` is the container's. */
+export function pathProblem(
+  folder: string,
+  words: readonly string[],
+  env: readonly Variable[] = [],
+  workingDir = ".",
+): string | undefined {
   const absolute = [...words, workingDir].find((word) => namesFolder(folder, word));
   if (absolute)
     return `${shellWord(absolute)} has an absolute path inside ${folder}, which is copied. For a file of the build, use a path relative to that folder. Keep saves outside it`;
   const start = isAbsolute(workingDir) ? folder : resolve(folder, workingDir);
   const leaves = (path: string): boolean => !isAbsolute(path) && !inside(folder, resolve(start, path));
-  const outside = leaves(".") ? workingDir : words.find((word) => leaves(valueIn(word)));
-  return outside && `${shellWord(outside)} leads out of the server's copy of ${folder}. Use an absolute path`;
+  const leadsOut = (text: string): boolean => [valueIn(text), ...(text.match(UPWARD_PATH) ?? [])].some(leaves);
+  const word = leaves(".") ? workingDir : words.find(leadsOut);
+  const variable = env.find(({ value = "" }) => leadsOut(value));
+  const outside = word ? shellWord(word) : variable && `the variable ${variable.name}`;
+  return outside && `${outside} leads out of the server's copy of ${folder}. Use an absolute path`;
+}
+
+/** A clean rebuild removes the link through which a game saves. */
+export function lostLinkWarnings(running: Snapshot | undefined, { source, links = [] }: Snapshot): string[] {
+  return (running?.links ?? [])
+    .filter((path) => !links.includes(path))
+    .map(
+      (path) =>
+        `${join(source, path)} is no longer a link out of the build. If the game saves there, new servers start without their saves, and lose what they save. Restore the link, and release again`,
+    );
 }
 
 /** For variables that name the original folder. That loses no save, but a rebuild then reaches running servers. */
-export const variableWarnings = (
-  folder: string,
-  env: readonly { readonly name: string; readonly value?: string }[] = [],
-): string[] =>
+export const variableWarnings = (folder: string, env: readonly Variable[] = []): string[] =>
   env
     .filter(({ value = "" }) => namesFolder(folder, value))
     .map(

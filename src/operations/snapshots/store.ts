@@ -8,13 +8,14 @@
 import { createHash, randomUUID } from "node:crypto";
 import { createReadStream, existsSync, lstatSync, realpathSync, renameSync } from "node:fs";
 import { chown, mkdir, open, readdir, rename, stat, utimes } from "node:fs/promises";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { SNAPSHOT_ID, type Snapshot } from "#api/stadion/image-map.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { copyTree, inside, listTree, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
+import { statOf } from "../builds.ts";
 import { StadionError } from "../errors.ts";
 import { realPath } from "./paths.ts";
 
@@ -22,6 +23,7 @@ import { realPath } from "./paths.ts";
 const SKIPPED_NAMES = [".git", ".stadion"];
 /** A command has this long to apply the fleet that uses its snapshot. */
 const GRACE_MS = 30_000;
+const MAX_RECORDED_LINKS = 50;
 /** A file system commits concurrent flushes together. */
 const CONCURRENT_FLUSHES = 16;
 
@@ -59,7 +61,9 @@ export async function scanBuild(source: string, options: ScanOptions): Promise<S
     return found.map((entry) => (entry.kind === "link" ? { ...entry, target: targetInCopy(root, entry) } : entry));
   };
   const entries = await list().catch(refuse);
-  const snapshot = { id: await hashOf(root, entries, signal).catch(refuse), source };
+  const outward = entries.filter(({ target = "" }) => isAbsolute(target) && statOf(target)?.isDirectory());
+  const links = outward.slice(0, MAX_RECORDED_LINKS).map(({ path }) => path);
+  const snapshot = { id: await hashOf(root, entries, signal).catch(refuse), source, links };
   const keep = () => store({ root, entries, list }, snapshotFolder(dataDir, snapshot), options).catch(refuse);
   return { snapshot, keep };
 }

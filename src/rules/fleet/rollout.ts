@@ -168,11 +168,13 @@ export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): 
  * @param forMatches the set's servers do start, so a revision that has lost all of its matches is no better.
  */
 export function canUndo({ status }: Fleet, set: string | undefined, forMatches = false): boolean {
-  const { gameServerSet, revision = 0, earlierRevisions } = status?.rollout ?? {};
+  const { gameServerSet, revision = 0, earlierRevisions, restoredRevision } = status?.rollout ?? {};
   if (set === undefined || set !== gameServerSet) return false;
   // Stadion 0.2 stored no outcomes.
   if (!earlierRevisions) return revision > 1;
-  return earlierRevisions.some((each) => each.outcome === "Stable" && !(forMatches && hasOnlyFailed(each)));
+  // After an undo, the current template is among the earlier revisions too.
+  const others = earlierRevisions.filter((each) => each.revision !== restoredRevision && each.gameServerSet !== set);
+  return others.some((each) => each.outcome === "Stable" && !(forMatches && hasOnlyFailed(each)));
 }
 
 /** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */

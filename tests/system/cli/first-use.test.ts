@@ -15,7 +15,8 @@ const cluster = useCluster("--no-quick-start");
 
 /** Responds over TCP with its settings file, or else with the asset beside it. */
 const GAME = `#!${process.execPath}
-const [, , , port, , file = __dirname + "/asset"] = process.argv;
+const [, , , port, flag, path] = process.argv;
+const file = flag === "--config" ? path : __dirname + "/asset";
 require("node:http")
   .createServer((_, response) => response.end(require("node:fs").readFileSync(file)))
   .listen(Number(port), "127.0.0.1", () => console.log("up"));
@@ -50,7 +51,7 @@ test.concurrent("with the guide's start script, two matches have their own setti
   expect(await Promise.all(matches.map(play))).toEqual(["map=dunes\n", "map=keep\n"]);
 });
 
-test.concurrent("with the guide's folder for each release, an undo brings back the old assets", async () => {
+test.concurrent("with the guide's copied builds, an undo brings back the old assets", async () => {
   const build = gameFolder("project/build");
   const stadion = `"${process.execPath}" "${STADION}" --data-dir "${cluster.dataDir}"`;
   const script = recipe("running-locally.md", "Make a release that you can roll back").replace(
@@ -59,7 +60,7 @@ test.concurrent("with the guide's folder for each release, an undo brings back t
   );
   for (const number of ["41", "42"]) {
     writeFileSync(join(build, "asset"), number);
-    const result = await run("sh", ["-ec", script.replaceAll("releases/41", `releases/${number}`)], {
+    const result = await run("sh", ["-ec", script], {
       cwd: join(build, ".."),
     });
     expect(result).toMatchObject({ code: 0, err: expect.not.stringContaining("Warning") });
