@@ -27,6 +27,8 @@ const (
 func main() {
 	// The default lets the heap grow to 4 MB before the first collection.
 	debug.SetGCPercent(25)
+	// Returns the memory of large messages before the container reaches its limit, which can be 16 MiB.
+	debug.SetMemoryLimit(10 << 20)
 	// With one thread, the handlers of a connection also start in the order of its calls.
 	runtime.GOMAXPROCS(1)
 	log.SetFlags(0)
