@@ -19,7 +19,6 @@ import {
   anonymousMemory,
   daemonPod,
   fleetWith,
-  kubectl,
   NODE_SDK_VALUES,
   type SdkServerMode,
 } from "#tests/kubernetes/pod-cluster/node-sdk.ts";
@@ -27,6 +26,7 @@ import type { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
 import { missingRequirements } from "#tests/kubernetes/pod-cluster/start.ts";
 import { withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts";
 import { type Benchmark, BenchmarkSkipped, type Figure, selectPhases } from "../figure.ts";
+import { timeToReady } from "./time-to-ready.ts";
 
 const PODS = Number(process.env.STADION_PODS ?? 60);
 const FORWARDER_TARGET_MB = 4;
@@ -49,12 +49,12 @@ export const benchmark: Benchmark = async (report, options) => {
 
 const direct: Phase = async (sandbox, report) => {
   const fleetOf: FleetOf = (mode, replicas) => fleetWith(mode, "arena", replicas);
-  await retry(() => timeToReady(sandbox, fleetOf, "node", 1));
+  await retry(() => timeToReady(sandbox, fleetOf("node", 1)));
   report(`starting ${PODS} games without sidecars`);
-  const ms = await timeToReady(sandbox, fleetOf, "node", PODS);
+  const ms = await timeToReady(sandbox, fleetOf("node", PODS));
   const mb = nodeServerMb(sandbox);
   report(`starting ${PODS} games with sidecars`);
-  const sidecarMs = await timeToReady(sandbox, fleetOf, "sidecar", PODS);
+  const sidecarMs = await timeToReady(sandbox, fleetOf("sidecar", PODS));
   return [
     { name: "node-sdk-ready", value: ms, unit: "ms", against: sidecarMs, target: 0.6 },
     { name: "node-sdk-memory", value: mb, unit: "MB", against: sidecarsMb(sandbox), target: 0.05 },
@@ -64,12 +64,12 @@ const direct: Phase = async (sandbox, report) => {
 const forwarder: Phase = async (sandbox, report) => {
   const fleetOf: FleetOf = (sdkServer, replicas) => agonesGameFleet("arena", replicas, { sdkServer });
   await loadAgonesGame(sandbox);
-  await retry(() => timeToReady(sandbox, fleetOf, "node-localhost", 1));
+  await retry(() => timeToReady(sandbox, fleetOf("node-localhost", 1)));
   report(`starting ${PODS} games with forwarders`);
-  const ms = await timeToReady(sandbox, fleetOf, "node-localhost", PODS);
+  const ms = await timeToReady(sandbox, fleetOf("node-localhost", PODS));
   const mb = (totalMb(sandbox, "^/forwarder ", PODS) + nodeServerMb(sandbox)) / PODS;
   report(`starting ${PODS} games with sidecars`);
-  const sidecarMs = await timeToReady(sandbox, fleetOf, "sidecar", PODS);
+  const sidecarMs = await timeToReady(sandbox, fleetOf("sidecar", PODS));
   const sidecarMb = sidecarsMb(sandbox) / PODS;
   const target = Number((FORWARDER_TARGET_MB / sidecarMb).toFixed(3));
   return [
@@ -77,20 +77,6 @@ const forwarder: Phase = async (sandbox, report) => {
     { name: "forwarder-memory", value: mb, unit: "MB", against: sidecarMb, target },
   ];
 };
-
-async function timeToReady(sandbox: Sandbox, fleetOf: FleetOf, mode: SdkServerMode, replicas: number): Promise<number> {
-  await kubectl(sandbox, ["delete", "fleets", "--all"]);
-  await retry(async () => assert.equal(await kubectl(sandbox, ["get", "pods", "--output=name"]), ""));
-  const started = performance.now();
-  await kubectl(sandbox, ["create", "--filename=-"], fleetOf(mode, replicas));
-  await kubectl(sandbox, [
-    "wait",
-    "fleet/arena",
-    `--for=jsonpath={.status.readyReplicas}=${replicas}`,
-    "--timeout=600s",
-  ]);
-  return performance.now() - started;
-}
 
 const nodeServerMb = (sandbox: Sandbox): number => totalMb(sandbox, "^node .*/app/node-sdk-server.mjs", 1);
 const sidecarsMb = (sandbox: Sandbox): number => totalMb(sandbox, "^node .*/app/sdk-sidecar.cjs", PODS);
