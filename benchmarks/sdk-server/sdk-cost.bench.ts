@@ -43,7 +43,13 @@ export const benchmark: Benchmark = async (report, { servers = [60], runs = 1 })
         }
       for (const [name, key, unit, target] of FIGURES) {
         const of = (results: readonly SdkCost[]): number => median(results.map((cost) => cost[key]));
-        figures.push({ name: `sdk-${name}-${count}`, value: of(costs.stadion), unit, against: of(costs.agones), target });
+        figures.push({
+          name: `sdk-${name}-${count}`,
+          value: of(costs.stadion),
+          unit,
+          against: of(costs.agones),
+          target,
+        });
       }
     }
     return figures;

@@ -37,13 +37,14 @@ type call struct {
 	// The connection that carries the current attempt, once the whole request is written.
 	sentOn       *upstream
 	turn         chan struct{}
+	isStream     bool
 	isAdmitted   bool
 	hasResponded bool
 }
 
 func (l *link) begin(w http.ResponseWriter, r *http.Request) *call {
 	f := l.forwarder
-	// Lock before allocating, which can let the handler of a later call run.
+	defer l.reader.allowNext()
 	f.Lock()
 	defer f.Unlock()
 	f.calls++
@@ -135,8 +136,8 @@ func (c *call) connect(ctx context.Context, isRetry bool) (*upstream, error) {
 	c.link.forwarder.Unlock()
 	isOtherThan := func(run string) bool { return run != "" && run != u.run }
 	switch {
-	case u.run == refusedCaller && c.run != "":
-		// The server has known this Pod, so its view of the node is out of date.
+	case u.run == refusedCaller && c.isStream && c.run != "":
+		// The server has known this Pod, so its view of the node may be out of date.
 		u.retire()
 		return nil, errRetry
 	case u.run == refusedCaller:
@@ -145,6 +146,9 @@ func (c *call) connect(ctx context.Context, isRetry bool) (*upstream, error) {
 		return nil, errUnreachable
 	case hasWaited && isOtherThan(c.run):
 		return nil, errRunEnded
+	}
+	if hasWaited {
+		c.r.Header.Set(heldHeader, strconv.FormatInt(time.Since(c.arrived).Milliseconds(), 10))
 	}
 	c.run = u.run
 	return u, nil

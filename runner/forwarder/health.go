@@ -13,6 +13,7 @@ import (
 
 // health passes on the game's pings, and never makes one up. One ping waits during an outage, and later ones are dropped.
 func (c *call) health() error {
+	c.isStream = true
 	c.leaveQueue()
 	if !c.isGRPC() {
 		// An error is sent while the request is still open.

@@ -16,6 +16,8 @@ const (
 )
 
 const (
+	// Beyond this, an idle connection keeps none to the SDK server, whose own limit is lower.
+	manyConnections = 16
 	// A connection that takes longer than this has met an outage.
 	promptDial = 250 * time.Millisecond
 	// A shorter outage is not logged.
@@ -37,6 +39,7 @@ type forwarder struct {
 // A link is one of the game's connections. It outlives its connections to the SDK server.
 type link struct {
 	*net.TCPConn
+	reader    *orderedReader
 	forwarder *forwarder
 	address   string
 	// Holds a value while a call is connecting.
@@ -67,6 +70,7 @@ func (listener linkListener) Accept() (net.Conn, error) {
 		}
 		l := &link{
 			TCPConn:    game.(*net.TCPConn),
+			reader:     newOrderedReader(game),
 			forwarder:  listener.forwarder,
 			address:    listener.address,
 			connecting: make(chan struct{}, 1),
@@ -99,6 +103,8 @@ func (f *forwarder) add(l *link) (excess *link) {
 	return excess
 }
 
+func (l *link) Read(into []byte) (int, error) { return l.reader.Read(into) }
+
 func (l *link) Close() error {
 	f := l.forwarder
 	f.Lock()
@@ -111,7 +117,7 @@ func (l *link) Close() error {
 
 // disconnectIfDone needs the lock.
 func (l *link) disconnectIfDone() {
-	if l.isClosed && l.calls == 0 && l.upstream != nil {
+	if (l.isClosed || len(l.forwarder.links) > manyConnections) && l.calls == 0 && l.upstream != nil {
 		l.upstream.retire()
 	}
 }

@@ -29,7 +29,6 @@ func main() {
 	debug.SetGCPercent(25)
 	// Returns the memory of large messages before the container reaches its limit, which can be 16 MiB.
 	debug.SetMemoryLimit(10 << 20)
-	// With one thread, the handlers of a connection also start in the order of its calls.
 	runtime.GOMAXPROCS(1)
 	log.SetFlags(0)
 	log.SetPrefix("stadion-forwarder: ")

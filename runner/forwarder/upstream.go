@@ -15,6 +15,7 @@ const (
 	runPath       = "/stadion/run"
 	runHeader     = "Stadion-Run"
 	pingedHeader  = "Stadion-Pinged"
+	heldHeader    = "Stadion-Held-Ms"
 	refusedCaller = "none"
 	stoppingText  = "the SDK server is stopping"
 )

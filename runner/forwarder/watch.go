@@ -17,6 +17,7 @@ type watch struct {
 }
 
 func (c *call) watch() error {
+	c.isStream = true
 	body, err := c.readBody()
 	defer body.release()
 	if err != nil {

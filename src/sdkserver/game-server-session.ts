@@ -25,7 +25,7 @@ import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
 import type { SessionOptions } from "./session-options.ts";
-import { ChangeWriter } from "./writes/change-writer.ts";
+import { ChangeWriter, type SeenAllocation } from "./writes/change-writer.ts";
 import { freesServer, isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-types.ts";
 import { ReadFirst } from "./writes/read-first.ts";
@@ -152,26 +152,25 @@ export class GameServerSession {
     this.#reader.close(stopped());
   }
 
-  ready(): Promise<void> {
-    return this.#ask(this.#stateNow("RequestReady"));
+  /** `heldMs` is how long a forwarder has held the call. It undoes no allocation from that time. */
+  ready(heldMs = 0): Promise<void> {
+    return this.#ask(this.#stateNow("RequestReady"), heldMs);
   }
 
   allocate(): Promise<void> {
     return this.#ask(this.#stateNow("Allocated"));
   }
 
-  shutdown(): Promise<void> {
+  shutdown(heldMs = 0): Promise<void> {
     this.#removal.onShutdown();
-    return this.#ask(this.#stateNow("Shutdown"));
+    return this.#ask(this.#stateNow("Shutdown"), heldMs);
   }
 
   /** Zero or less reserves indefinitely. */
-  reserve(seconds: bigint): Promise<void> {
+  reserve(seconds: bigint, heldMs = 0): Promise<void> {
     const bounded = seconds > MAX_SECONDS ? MAX_SECONDS : seconds;
-    return this.#ask({
-      ...this.#stateNow("Reserved"),
-      ...(bounded > 0n && { reservedForMs: Number(bounded) * 1000 }),
-    });
+    const duration = bounded > 0n && { reservedForMs: Number(bounded) * 1000 };
+    return this.#ask({ ...this.#stateNow("Reserved"), ...duration }, heldMs);
   }
 
   /**
@@ -329,11 +328,12 @@ export class GameServerSession {
   }
 
   /** Submits a state change requested by the game. */
-  #ask(change: StateChange): Promise<void> {
-    return this.#calls.inOrder(() => this.#askNow(change));
+  #ask(change: StateChange, heldMs = 0): Promise<void> {
+    const seen = heldMs > 0 ? this.#changes.seenBefore(heldMs) : this.#calls.seenAtCall;
+    return this.#calls.inOrder(() => this.#askNow(change, seen));
   }
 
-  async #askNow(change: StateChange): Promise<void> {
+  async #askNow(change: StateChange, seen: SeenAllocation): Promise<void> {
     this.#changes.checkState(change);
     const waiting = this.#changes.waitingState;
     // Shutdown is final, even before it is stored.
@@ -348,7 +348,7 @@ export class GameServerSession {
     if (isFirst && freesServer(change) && this.#newest.current?.status?.state === "Allocated") return;
     this.#reserve.cancel();
     // Unhealthy is final.
-    if (!this.#unhealthy) await this.#note(change);
+    if (!this.#unhealthy) await this.#note(change, seen);
   }
 
   #ordered(change: Change): Change | undefined {
@@ -356,11 +356,11 @@ export class GameServerSession {
     return this.#initial.applies && !this.#stopping ? this.#initial.order(change, this.#counted()) : change;
   }
 
-  async #note(change: Change | undefined): Promise<void> {
+  async #note(change: Change | undefined, seen?: SeenAllocation): Promise<void> {
     if (this.#stopping) throw stopped();
     const meant = change && this.#options.translate ? this.#options.translate(change) : change;
     if (meant?.type === "annotation" && meant.key === LOADED_ANNOTATION && meant.value === "true") this.#initial.end();
-    if (meant) await this.#changes.submit(meant, this.#calls.seenAtCall);
+    if (meant) await this.#changes.submit(meant, seen);
   }
 
   /** Submits a change that no call is waiting for. */

@@ -68,23 +68,14 @@ export class GameStreams {
     },
   });
 
-  /**
-   * Starts the grace period for the streams that are not open. Call it at the start, and when the connection has broken.
-   * The period begins after `delayMs`, so streams that return by then cost no write.
-   */
-  awaitReconnect(delayMs = 0): void {
+  /** Starts the grace period for the streams that are not open. Call it at the start, and when the connection has broken. */
+  awaitReconnect(): void {
     const { session, clock, graceMs } = this.#options;
     const isOpen = { health: session().hasHealthStream, watch: this.#watches > 0 };
     this.#missing = new Set([...this.#used].filter((stream) => !isOpen[stream] && this.#matters(stream)));
     for (const stream of this.#missing) this.#hold(stream);
-    const startGrace = (): void => {
-      this.#publish("Reconnecting");
-      this.#cancelGrace = clock.after(graceMs, () => this.#publish("Lost"));
-    };
-    this.#cancelGrace?.();
-    if (this.#missing.size === 0) this.#publish("Open");
-    else if (delayMs > 0) this.#cancelGrace = clock.after(delayMs, startGrace);
-    else startGrace();
+    this.#publish(this.#missing.size > 0 ? "Reconnecting" : "Open");
+    if (this.#missing.size > 0) this.#cancelGrace = clock.after(graceMs, () => this.#publish("Lost"));
   }
 
   /** Keeps the server from being allocated while no SDK server runs. */

@@ -9,6 +9,7 @@ import type { Logger } from "#runtime/logger.ts";
 import { mapAsync } from "#runtime/map-async.ts";
 import { alphaHandlers, betaHandlers, type Served } from "./counts/counts-handlers.ts";
 import type { GameServerSession } from "./game-server-session.ts";
+import { heldMs } from "./node/forwarder-protocol.ts";
 import { toSdkGameServer } from "./sdk-message.ts";
 
 /** All three are registered regardless of feature gates. */
@@ -29,10 +30,11 @@ const nothing = async (kept: Promise<void>): Promise<Record<string, never>> => {
 };
 
 const coreHandlers: ServiceHandlers<typeof SDK, Served> = {
-  ready: (_request, _context, { session }) => nothing(session.ready()),
+  ready: (_request, context, { session }) => nothing(session.ready(heldMs(context))),
   allocate: (_request, _context, { session }) => nothing(session.take(() => session.allocate())),
-  shutdown: (_request, _context, { session }) => nothing(session.shutdown()),
-  reserve: ({ seconds }, _context, { session }) => nothing(session.take(() => session.reserve(seconds))),
+  shutdown: (_request, context, { session }) => nothing(session.shutdown(heldMs(context))),
+  reserve: ({ seconds }, context, { session }) =>
+    nothing(session.take(() => session.reserve(seconds, heldMs(context)))),
   setLabel: ({ key, value }, _context, { session }) => nothing(session.setLabel(key, value)),
   setAnnotation: ({ key, value }, _context, { session }) => nothing(session.setAnnotation(key, value)),
   health: (pings, _context, { session }) => nothing(session.followPings(pings)),

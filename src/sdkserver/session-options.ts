@@ -1,3 +1,4 @@
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -35,4 +36,15 @@ export interface SessionOptions {
   readonly isNewProcess?: boolean;
   /** Called for each state that the game requests. */
   readonly onAsked?: (state: StateChange["state"]) => void;
+  /** Absent in local mode, whose watch never lags. */
+  readonly lookAhead?: LookAhead;
+}
+
+/** Reads ahead of the watch. */
+export interface LookAhead {
+  /** The session does not see the result until it is passed to `accept`. */
+  read(): Promise<GameServer>;
+  accept(server: GameServer): void;
+  /** The last version that the watch has delivered. */
+  watched(): GameServer | undefined;
 }

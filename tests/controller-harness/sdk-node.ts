@@ -174,13 +174,13 @@ export class TestNode {
     return JSON.parse(await text(response)).object_meta?.name ?? response.statusCode;
   }
 
-  /** Starts a gRPC call to a method or a path, and sends one empty message. */
+  /** Starts a gRPC call and sends one empty message. */
   async grpc(from: string, method: string): Promise<ClientHttp2Stream> {
     const socket = await this.connect(from, "grpc");
     const session = connectHttp2("http://127.0.0.1", { createConnection: () => socket }).on("error", () => {});
     const stream = session.request({
       ":method": "POST",
-      ":path": method.startsWith("/") ? method : `/agones.dev.sdk.SDK/${method}`,
+      ":path": `/agones.dev.sdk.SDK/${method}`,
       "content-type": "application/grpc",
     });
     return stream.on("error", () => {}).end(Buffer.alloc(5));

@@ -30,6 +30,7 @@ export interface CallDependencies {
 
 /** Supports a single reader. After the call ends, reading or responding fails with the reason of `signal`. */
 export class GrpcCall implements CallContext, AsyncIterable<Message> {
+  readonly headers: IncomingHttpHeaders;
   readonly #stream: ServerHttp2Stream;
   readonly #method: DescMethod;
   readonly #frames: FrameReader;
@@ -50,6 +51,7 @@ export class GrpcCall implements CallContext, AsyncIterable<Message> {
     method: DescMethod,
     { clock, memory }: CallDependencies,
   ) {
+    this.headers = headers;
     this.#stream = stream;
     this.#method = method;
     this.#frames = new FrameReader(memory, headers["grpc-encoding"] as string | undefined);

@@ -1,4 +1,5 @@
 /** Protobuf service handlers: one typed function per method, shared by the gRPC and REST listeners. */
+import type { IncomingHttpHeaders } from "node:http";
 import {
   create,
   type DescMessage,
@@ -11,6 +12,7 @@ import {
 import { mapAsync } from "#runtime/map-async.ts";
 
 export interface CallContext {
+  readonly headers?: IncomingHttpHeaders;
   /** Aborts with an `RpcError` when the client disconnects, the deadline expires or the listener closes. */
   readonly signal: AbortSignal;
   /** Only for a REST call. */

@@ -1,5 +1,5 @@
 /** The lifecycle of one HTTP call: cancellation, deadline and backpressure. */
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Clock } from "#runtime/clock.ts";
 import { timeoutMs } from "./grpc-timeout.ts";
 import type { CallContext } from "./handlers.ts";
@@ -32,6 +32,10 @@ export class CallScope implements CallContext {
     const ms = timeoutMs(timeout);
     if (ms === undefined) throw new RpcError("InvalidArgument", `invalid grpc-timeout: ${timeout}`);
     this.#cancelDeadline = this.#clock.after(ms, () => this.#end(deadlineExceeded()));
+  }
+
+  get headers(): IncomingHttpHeaders {
+    return this.#response.req.headers;
   }
 
   get signal(): AbortSignal {

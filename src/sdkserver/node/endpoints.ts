@@ -34,11 +34,7 @@ export function endpointsFactory(clock: Clock, maxConnections: number): Endpoint
   const grpc = new GrpcListeners(SDK_SERVICES, clock, limits);
   const rest = new RestListeners(SDK_SERVICES, clock, limits);
   return (methods, page, run) => {
-    const intercept: Intercept = (headers) => {
-      const reply = replyToForwarder(run, headers[":path"], headers);
-      if (reply) run?.onForwarder();
-      return reply;
-    };
+    const intercept: Intercept = (headers) => replyToForwarder(run, headers[":path"], headers);
     const pages: Page = (request, response) => {
       const reply = replyToForwarder(run, request.url, request.headers);
       if (!reply) return page?.(request, response) ?? false;

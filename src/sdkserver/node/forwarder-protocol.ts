@@ -5,17 +5,20 @@
  * - The forwarder begins each connection, on either port, with `GET /stadion/run`. The header `stadion-run` of the response names
  *   the run that the connection serves, or is `none` if its calls will be refused. Releases up to 0.6.0 send no such header.
  * - A reopened health stream has the header `stadion-pinged` if the game has pinged on it.
+ * - A call that has waited has the header `stadion-held-ms`.
  * - A call that fails with "the SDK server is stopping" was not applied, so the forwarder repeats it.
  */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
+import type { CallContext } from "#net/grpc/handlers.ts";
 
 export interface ServedRun {
   readonly number: number;
-  /** Called for each gRPC connection from a forwarder that keeps streams open. */
-  onForwarder(): void;
   /** Called when the forwarder reopens a health stream that the game has pinged on. */
   onHealthReopened(): void;
 }
+
+/** How long ago the game made the call. */
+export const heldMs = ({ headers }: CallContext): number => Number(headers?.["stadion-held-ms"]) || 0;
 
 /** Sees each request. Returns the headers of the response if the forwarder asks for the run. */
 export function replyToForwarder(

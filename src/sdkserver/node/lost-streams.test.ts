@@ -34,20 +34,3 @@ test("a restart of the forwarder loses streams too", async () => {
   await node.clock.advance(21_000);
   expect(streamStateOf(await node.get("game"))).toBe("Lost");
 });
-
-test("a server stays allocatable while its forwarder reconnects, but not for long", async () => {
-  const node = await TestNode.open();
-  await node.addGame("game", GAMES.silent);
-  await once(await node.grpc(GAMES.silent, "/stadion/run"), "response");
-  await once(await node.grpc(GAMES.silent, "WatchGameServer"), "data");
-  await node.stop();
-  await node.start();
-  for (const [ms, state] of [
-    [9000, "Open"],
-    [2000, "Reconnecting"],
-    [20_000, "Lost"],
-  ] as const) {
-    await node.clock.advance(ms);
-    expect(streamStateOf(await node.get("game"))).toBe(state);
-  }
-});

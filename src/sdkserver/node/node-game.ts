@@ -46,8 +46,6 @@ const STOP_BUDGET_MS = 1000;
 const RECONNECT_GRACE_MS = 180_000;
 /** Time for a game to reopen its gRPC streams. It is shorter, because an idle server cannot be allocated meanwhile. */
 const STREAM_GRACE_MS = 20_000;
-/** Time for the Service to route to this instance, and for a forwarder to find it. The server stays allocatable meanwhile. */
-const FORWARDER_RECONNECT_MS = 10_000;
 
 /** True if the server has no process until it is allocated. */
 const awaitsLaunch = (server: GameServer | undefined): boolean =>
@@ -82,7 +80,7 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
     save: () => files.write(streams.held),
     clock,
   });
-  streams.awaitReconnect(files.isForwarded ? FORWARDER_RECONNECT_MS : 0);
+  streams.awaitReconnect();
 
   // A resumed session suspends health checks until the next ping, since some gRPC clients never reopen their stream.
   // A game that has not used such a stream reconnects for its next ping, so its checks resume after a grace period.
@@ -112,7 +110,6 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
     const http = limitCalls(sdkMethods(session, gates, log, maxListItems), callsPerSecond, clock, options.metrics);
     return options.createEndpoints({ grpc: streams.follow(http), http }, runnerRoute(runs), {
       number: runs.run,
-      onForwarder: () => files.markForwarded(),
       onHealthReopened: () => session.expectPings(),
     });
   };
@@ -134,7 +131,7 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
     close: async () => {
       cancelGrace?.();
       cancelHealthStart?.();
-      if (!files.isForwarded) streams.announceRestart();
+      streams.announceRestart();
       streams.stop();
       await runs.stop(STOP_BUDGET_MS);
       await Promise.all([endpoints.close(), files.flush()]);

@@ -4,29 +4,14 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { STREAMS, type Stream } from "../game-streams.ts";
 
-const FORWARDED = "forwarded";
-
 export class StreamFiles {
   readonly #folder: string;
   readonly #onError: (error: unknown) => void;
   #written: Promise<unknown> = Promise.resolve();
-  #isForwarded: boolean;
 
   constructor(folder: string, onError: (error: unknown) => void) {
     this.#folder = folder;
     this.#onError = onError;
-    this.#isForwarded = existsSync(join(folder, FORWARDED));
-  }
-
-  /** True if the Pod's forwarder keeps the streams open across a restart. */
-  get isForwarded(): boolean {
-    return this.#isForwarded;
-  }
-
-  markForwarded(): void {
-    if (this.#isForwarded) return;
-    this.#isForwarded = true;
-    this.#written = this.#written.then(() => writeFile(join(this.#folder, FORWARDED), "")).catch(this.#onError);
   }
 
   read(): Stream[] {

@@ -354,6 +354,7 @@ export class GameRuns {
       ...this.#options,
       source: view.source,
       writer: view.writer,
+      lookAhead: view.lookAhead,
       recorder: { event },
       translate: (asked) => {
         const server = this.#stored.current;

@@ -10,13 +10,15 @@ import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { GameServerSource } from "../game-server-source.ts";
 import type { RecoveringGameServer } from "../lost-writes.ts";
-import type { SessionOptions } from "../session-options.ts";
+import type { LookAhead, SessionOptions } from "../session-options.ts";
+import { readGameServer } from "../writes/read-first.ts";
 
-type Options = Pick<SessionOptions, "source" | "writer" | "uid">;
+type Options = Pick<SessionOptions, "namespace" | "name" | "source" | "writer" | "uid">;
 
 export class RunView {
   readonly source: GameServerSource;
   readonly writer: Pick<Writer, "patch">;
+  readonly lookAhead: LookAhead;
   readonly #uid: string | undefined;
   readonly #stored: RecoveringGameServer;
   readonly #whenOver = new Set<() => void>();
@@ -31,7 +33,8 @@ export class RunView {
    * Wraps a source and a writer for one run. `run` defaults to the server's run when it is first seen. All runs of a
    * server share `stored`.
    */
-  constructor({ source, writer, uid }: Options, stored: RecoveringGameServer, run: number | undefined) {
+  constructor(options: Options, stored: RecoveringGameServer, run: number | undefined) {
+    const { source, writer, uid } = options;
     this.#uid = uid;
     this.#stored = stored;
     this.#run = run;
@@ -56,6 +59,11 @@ export class RunView {
     const patch = async (...request: Parameters<Writer["patch"]>): Promise<GameServer | undefined> =>
       this.#frozen ?? this.#observe((await writer.patch(...request)) as GameServer);
     this.writer = { patch: patch as Writer["patch"] };
+    this.lookAhead = {
+      read: () => readGameServer(options),
+      accept: (server) => void this.#observe(server),
+      watched: () => source.get(options.namespace, options.name),
+    };
   }
 
   /** The run's number. If none was given, it is undefined until the server has been seen. */

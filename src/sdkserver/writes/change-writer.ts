@@ -98,6 +98,8 @@ export class ChangeWriter {
   /** A lower bound on the bytes that the game may still add. */
   #freeBytes = 0;
   #seenAllocation: string | undefined;
+  /** What had been seen before that allocation, and until when. */
+  #earlier: { readonly seen: SeenAllocation; readonly until: number } | undefined;
   #seenVersion: string | undefined;
   #hasSavedRun: boolean;
   /** When changes were last settled, or became pending. */
@@ -228,6 +230,11 @@ export class ChangeWriter {
     return this.#seenAllocation === undefined ? {} : { seenAllocation: this.#seenAllocation };
   }
 
+  /** Leaves out an allocation that was first seen in the last `ms`. */
+  seenBefore(ms: number): SeenAllocation {
+    return this.#earlier && this.#options.clock.monotonic() - ms < this.#earlier.until ? this.#earlier.seen : this.seen;
+  }
+
   #sizeSnapshot(): SizeSnapshot {
     return { stored: this.#options.newest.current, waiting: this.#pending.all, mark: this.#mark(this.#lastSerial + 1) };
   }
@@ -258,6 +265,7 @@ export class ChangeWriter {
     if (!this.#pending.isEmpty && hasUnseenAllocation(gameServer, this.#seenAllocation)) this.#orderBefore(gameServer);
     this.#seenVersion = id && gameServer.metadata.resourceVersion;
     if (id === this.#seenAllocation) return;
+    this.#earlier = { seen: this.seen, until: this.#options.clock.monotonic() };
     this.#seenAllocation = id;
     // The ID of a finished match can stay on disk, because the next allocation has another.
     if (id !== undefined) this.#journal.onContentChanged();

@@ -61,6 +61,26 @@ test("Ready() behind the read does not undo the allocation that the read finds",
   expect(server.stored.status?.state).toBe("Allocated");
 });
 
+test("Ready() after the unlock ends the match only once the watch has delivered it", async () => {
+  const { server, session, unlock, result } = await lobby();
+  server.allocate(LOCK);
+  await server.until(unlock());
+  for (const state of ["Allocated", "RequestReady"]) {
+    await server.until(session.ready());
+    await result();
+    expect(server.stored.status?.state).toBe(state);
+  }
+});
+
+test("a repeated label that the allocation has not set leaves its values protected", async () => {
+  const { server, session, unlock, result } = await lobby();
+  server.allocate({ metadata: { labels: { "agones.dev/sdk-map": "docks" } } });
+  await server.until(unlock());
+  await server.until(session.setLabel("map", "lobby"));
+  await result();
+  expect(server.stored.metadata.labels?.["agones.dev/sdk-map"]).toBe("docks");
+});
+
 test.each([undefined, "held", "unreachable"] as const)(
   "a call that has returned erases no lock (fault: %s)",
   async (fault) => {

@@ -5,6 +5,8 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import { requestedSince } from "#rules/match/requested.ts";
 import { currentAllocation } from "#rules/match/write-ids.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import type { SessionOptions } from "../session-options.ts";
@@ -18,7 +20,7 @@ const MAX_WAIT_MS = 250;
 const MAX_READS = 3;
 
 type Target = Pick<SessionOptions, "namespace" | "name" | "writer">;
-type Options = Target & Pick<SessionOptions, "clock" | "endless">;
+type Options = Pick<SessionOptions, "clock" | "lookAhead">;
 
 /** An SDK server may patch its GameServer but not get it. This patch changes nothing, so nothing is stored. */
 export function readGameServer({ writer, namespace, name }: Target): Promise<GameServer> {
@@ -26,9 +28,14 @@ export function readGameServer({ writer, namespace, name }: Target): Promise<Gam
   return writer.patch(GAMESERVERS, namespace, name, { type: "json", operations });
 }
 
+/** True if the change replaces a value that an allocation has set. */
+const unlocks = ({ key, value }: EntryChange, server: GameServer): boolean =>
+  server.metadata.labels?.[key] !== value &&
+  requestedSince(server).some(([, type, requested]) => type === "label" && requested === key);
+
 interface WaitingCall {
-  /** Set until a read has begun after the call. */
-  needsRead: boolean;
+  /** The label to check, until a read has begun after the call. */
+  label: EntryChange | undefined;
   readonly deadline: number;
   readonly seen: SeenAllocation;
   readonly run: () => void;
@@ -42,6 +49,8 @@ export class ReadFirst {
   readonly #reads = new Map<string, number>();
   #allocation: string | undefined;
   #running: WaitingCall | undefined;
+  /** A version that the watch may not have delivered yet, and what had been seen without it. */
+  #ahead: { readonly read: GameServer; readonly seen: SeenAllocation } | undefined;
   /** Set during a read. */
   #stopWaiting: (() => void) | undefined;
 
@@ -56,29 +65,33 @@ export class ReadFirst {
     });
   }
 
-  /** What had been seen when the running call arrived. A `Ready()` that has waited must not undo an allocation found since. */
+  /** What the current call can know of. `Ready()` must not undo an allocation that came while it waited, or that only a read has found. */
   get seenAtCall(): SeenAllocation {
-    return this.#running?.seen ?? this.#changes.seen;
+    const watched = this.#options.lookAhead?.watched();
+    if (this.#ahead && watched && !isNewerVersion(this.#ahead.read, watched)) this.#ahead = undefined;
+    return this.#running?.seen ?? this.#ahead?.seen ?? this.#changes.seen;
   }
 
   /** Makes a call at once, or after the calls that are waiting. It must submit its change before its first `await`. */
   inOrder<T>(call: () => Promise<T>): Promise<T> {
-    return this.#stopWaiting ? this.#enqueue(call, false) : call();
+    return this.#stopWaiting ? this.#enqueue(call) : call();
   }
 
   /** Like `inOrder`, after a read if the label seems unchanged. */
-  setLabel({ key, value }: EntryChange, submit: () => Promise<void>): Promise<void> {
+  setLabel(label: EntryChange, submit: () => Promise<void>): Promise<void> {
+    const { key, value } = label;
     const seemsUnchanged =
       this.#newest.current?.metadata.labels?.[key] === value || entries(this.#changes.pending, "label")[key] === value;
     const reads = this.#reads.get(key) ?? 0;
-    if (!seemsUnchanged || reads === MAX_READS || !this.#mayBeAllocated) return this.inOrder(submit);
+    if (!this.#options.lookAhead || !seemsUnchanged || reads === MAX_READS || !this.#mayBeAllocated)
+      return this.inOrder(submit);
     this.#reads.set(key, reads + 1);
-    return this.#enqueue(submit, true);
+    return this.#enqueue(submit, label);
   }
 
   /** Makes the waiting calls now. */
   flush(): void {
-    for (const call of this.#waiting) call.needsRead = false;
+    for (const call of this.#waiting) call.label = undefined;
     this.#stopWaiting?.();
   }
 
@@ -86,21 +99,21 @@ export class ReadFirst {
     const state = this.#newest.current?.status?.state;
     const isOffered = state === "RequestReady" || state === "Ready" || state === "Allocated";
     const asked = this.#changes.waitingState?.state;
-    return isOffered && (!asked || asked === "Allocated") && !this.#options.endless;
+    return isOffered && (!asked || asked === "Allocated");
   }
 
-  #enqueue<T>(call: () => Promise<T>, needsRead: boolean): Promise<T> {
+  #enqueue<T>(call: () => Promise<T>, label?: EntryChange): Promise<T> {
     return new Promise((resolve) => {
       const deadline = this.#options.clock.monotonic() + MAX_WAIT_MS;
       const run = (): void => resolve(Promise.try(call));
-      this.#waiting.push({ needsRead, deadline, seen: this.#changes.seen, run });
+      this.#waiting.push({ label, deadline, seen: this.seenAtCall, run });
       if (!this.#stopWaiting) this.#advance();
     });
   }
 
   /** Makes the waiting calls, up to the next that needs a read. */
   #advance(): void {
-    while (this.#waiting[0]?.needsRead === false) {
+    while (this.#waiting[0] && !this.#waiting[0].label) {
       this.#running = this.#waiting.shift();
       this.#running?.run();
       this.#running = undefined;
@@ -110,17 +123,22 @@ export class ReadFirst {
 
   /** One read serves all the calls that are waiting. */
   #read(deadline: number): void {
-    const { clock } = this.#options;
-    for (const call of this.#waiting) call.needsRead = false;
+    const { clock, lookAhead } = this.#options;
+    const labels = this.#waiting.flatMap(({ label }) => label ?? []);
+    for (const call of this.#waiting) call.label = undefined;
     const done = (read?: GameServer): void => {
-      if (read) this.#newest.offer(read);
       if (this.#stopWaiting !== done) return;
+      // Only an unlock suggests that the game knows of the allocation. After any other repeat, its values stay protected.
+      if (read && labels.some((label) => unlocks(label, read))) {
+        this.#ahead = { read, seen: this.seenAtCall };
+        lookAhead?.accept(read);
+      }
       this.#stopWaiting = undefined;
       cancel();
       this.#advance();
     };
     const cancel = clock.after(Math.max(0, deadline - clock.monotonic()), () => done());
     this.#stopWaiting = done;
-    readGameServer(this.#options).then(done, () => done());
+    lookAhead?.read().then(done, () => done());
   }
 }

@@ -82,8 +82,10 @@ test("an upgrade, ten restarts and ten kills end no match and replace no server"
   // Each new Pod resets the kubelet's back-off for the next kill.
   for (let round = 0; round < 20; round++) {
     await (round % 2 === 0 ? killDaemon(sandbox) : restartDaemon());
-    // These matches begin during the outage, so that later ones fall into later runs.
-    const short = await Promise.all(FLEETS.filter((name) => name.endsWith("reuse")).map(allocate));
+    // After a kill, these matches begin during the outage. They also move their servers to later runs.
+    const short = await Promise.all(
+      FLEETS.filter((name) => name.endsWith("reuse")).map((name) => retry(() => allocate(name), 60_000)),
+    );
     await Promise.all([...matches, ...short].map(expectPlaying));
     for (const match of short) await send(match, isGo(match) ? "EXIT" : "END");
     await Promise.all(FLEETS.map((name) => untilReady(cluster, name, 2)));

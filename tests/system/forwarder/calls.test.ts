@@ -214,6 +214,29 @@ describe.runIf(canRun)("the forwarder", () => {
     expect(await Promise.all(streams.map(({ status }) => status))).toEqual([OK, UNAVAILABLE, UNAVAILABLE]);
   });
 
+  test("passes a call to a server that no longer knows the Pod, so that it is refused at once", async () => {
+    const forwarder = await Forwarder.start();
+    for (const [run, status] of [
+      ["1", 200],
+      ["none", 403],
+    ] as const) {
+      const server = await serve(forwarder, run, ({ response }) => response.writeHead(status).end());
+      expect((await forwarder.rest("GET /gameserver")).status).toBe(status);
+      server.kill();
+    }
+  });
+
+  test("keeps few connections to the server for a game that leaks its own", async () => {
+    const forwarder = await Forwarder.start();
+    const { sockets } = await serve(forwarder, "1");
+    for (let leaked = 0; leaked < 40; leaked++) {
+      const game = await forwarder.connect();
+      game.write("GET /gameserver HTTP/1.1\r\nHost: localhost\r\n\r\n");
+      await once(game, "data");
+    }
+    await soon(() => expect(sockets.filter(({ destroyed }) => !destroyed).length).toBeLessThanOrEqual(16));
+  });
+
   test("refuses what exceeds its limits, and keeps serving", async () => {
     const forwarder = await Forwarder.start();
     for (let leaked = 0; leaked < 200; leaked++) await forwarder.connect();

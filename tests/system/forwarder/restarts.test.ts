@@ -14,7 +14,6 @@ import { PODS } from "#api/core/resources.ts";
 import { createClient } from "#kube/api-client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
-import { SDK_STREAMS_ANNOTATION } from "#rules/match/keys.ts";
 import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { buildPod } from "#rules/pod/pod.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
@@ -122,14 +121,25 @@ describe.runIf(canRun)("behind the forwarder", () => {
     await node.startHealthChecks();
     await node.start();
     await eventually(async () => expect((await node.get()).status?.state).toBe("Unhealthy"));
-    const { metadata, status } = await node.get();
+    const { status } = await node.get();
     const acknowledged = results.filter(Boolean).length;
     expect(results.length - acknowledged).toBeLessThanOrEqual(2);
     expect(status?.counters?.kills?.count).toBeGreaterThanOrEqual(acknowledged);
     expect(status?.counters?.kills?.count).toBeLessThanOrEqual(results.length);
-    // The server was never taken out of allocation.
-    expect(metadata.annotations?.[SDK_STREAMS_ANNOTATION]).toBeUndefined();
     expect(game.isRunning).toBe(true);
+  });
+
+  test("a Ready() that was held undoes no allocation from the outage, but ends an earlier match", async () => {
+    const { forwarder, ...node } = await nodeWithGame({ health: { disabled: true } });
+    for (const state of ["Allocated", "RequestReady"]) {
+      await node.stop("SIGTERM");
+      const held = [forwarder.grpc("Ready", "").status, forwarder.rest("POST /ready").then(({ status }) => status)];
+      await node.setState("Allocated");
+      await node.start();
+      expect(await Promise.all(held)).toEqual([0, 200]);
+      await node.stop("SIGTERM");
+      expect((await node.get()).status?.state).toBe(state);
+    }
   });
 
   test("another container's streams survive a crash in each run, and end with that run", async () => {
