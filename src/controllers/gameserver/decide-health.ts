@@ -6,8 +6,14 @@ import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
+import {
+  agreeOnReadyContainer,
+  gameOf,
+  hasLostGame,
+  lastAllocatedAt,
+  usesSidecarContainers,
+} from "./decide-restart.ts";
 import { type PodRules, withState } from "./decide-step.ts";
-import { agreeOnReadyContainer, gameOf, hasLostGame, lastAllocatedAt, usesSidecarContainers } from "./game-restarts.ts";
 
 /** No restore is faster than this. It also allows for a node whose clock is ahead. */
 const MIN_RESTORE_MS = 10_000;

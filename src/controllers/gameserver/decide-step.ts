@@ -11,7 +11,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
-import { hasLostGame, usesSidecarContainers } from "./game-restarts.ts";
+import { hasLostGame, usesSidecarContainers } from "./decide-restart.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
 export interface Note {

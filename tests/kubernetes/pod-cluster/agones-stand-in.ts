@@ -2,9 +2,9 @@
  * A stand-in for the Agones chart, for migration tests. It has Agones' object names, selectors, Secret layout, roles and
  * update strategies, and shares no template with our chart. It is not Agones: its Pods run our programs under other image names.
  */
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { stringify } from "yaml";
+import { parse, stringify } from "yaml";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
@@ -12,6 +12,7 @@ import { apiService, webhookConfigurations } from "#extensions/testing/registrat
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { createCertificate } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
+import { CHART } from "../../../tools/chart/files.ts";
 import { buildImages } from "../../../tools/images/images.ts";
 import { SYSTEM } from "./cluster.ts";
 import type { Sandbox } from "./sandbox.ts";
@@ -26,7 +27,7 @@ const LABELS = { app: "agones", release: "{{ .Release.Name }}", heritage: "Helm"
 
 type Strings = Readonly<Record<string, string>>;
 
-const CONTROLLERS = "dig `agones` `controller` `replicas` 1 .Values.AsMap | int";
+const CONTROLLERS = "int .Values.agones.controller.replicas";
 
 const standInImage = (name: string): string => `${REGISTRY}/stadion-${name}:{{ .Chart.Version }}`;
 
@@ -53,6 +54,10 @@ export async function writeStandInChart(prefix: string, version: string = VERSIO
   const chart = mkdtempSync(prefix);
   mkdirSync(join(chart, "templates"));
   writeFileSync(join(chart, "Chart.yaml"), stringify({ apiVersion: "v1", name: "agones", version }));
+  // Both charts have these values, which `--reuse-values` would carry over.
+  const { agones } = parse(readFileSync(join(CHART, "values.yaml"), "utf8"), { merge: true });
+  const values = { agones: { ...agones, controller: { ...agones.controller, replicas: 1 } } };
+  writeFileSync(join(chart, "values.yaml"), JSON.stringify(values));
   writeFileSync(
     join(chart, "templates", "all.yaml"),
     documents.join("---\n").replace("$CONTROLLERS", `{{ ${CONTROLLERS} }}`),

@@ -10,7 +10,7 @@ const NOW = Date.parse("2026-06-01");
 export const SYSTEM = "agones-system";
 export const image = { registry: "registry.example.com/stadion" };
 
-export type Stored = { metadata: { name: string; namespace?: string } };
+export type Stored = { metadata: { name: string; namespace?: string; labels?: object } };
 /** Objects by resource name, or the error that reading them gives. */
 export type Cluster = Record<string, Stored[] | Error>;
 
