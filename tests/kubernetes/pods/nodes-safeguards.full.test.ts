@@ -18,9 +18,7 @@ const FLEET_NAMES = ["guarded", "plain"];
 
 async function stadion(...args: string[]): Promise<string> {
   const { out, err } = await startCommand(["--kubeconfig", cluster.sandbox.path("kubeconfig"), ...args]).ended;
-  const text = [out, err].flat().join("\n");
-  console.log(`stadion ${args.join(" ")}\n${text}`);
-  return text;
+  return [out, err].flat().join("\n");
 }
 
 /** Applies a Distributed fleet of the example game, which crashes at start on `badNode`. */
