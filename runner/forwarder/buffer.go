@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/binary"
 	"io"
+	"runtime/debug"
 	"sync/atomic"
 )
 
@@ -14,8 +15,8 @@ const (
 	smallMessage = 4 << 10
 )
 
-// A budget counts the bytes of the large buffers.
-type budget struct{ atomic.Int64 }
+// A budget counts the bytes of the large buffers: those in use, and those allocated since the last collection.
+type budget struct{ used, allocated atomic.Int64 }
 
 // A buffer holds one message.
 type buffer struct {
@@ -30,11 +31,16 @@ func (b *buffer) reserve(size int64) error {
 		return nil
 	}
 	if size > smallMessage {
-		if b.budget.Add(size-b.charged) > maxBufferedBytes {
-			b.budget.Add(b.charged - size)
+		if b.budget.used.Add(size-b.charged) > maxBufferedBytes {
+			b.budget.used.Add(b.charged - size)
 			return errTooLarge
 		}
 		b.charged = size
+		// The background collector falls behind a series of large messages.
+		if b.budget.allocated.Add(size) > maxBufferedBytes/2 {
+			b.budget.allocated.Store(0)
+			debug.FreeOSMemory()
+		}
 	}
 	b.bytes = append(make([]byte, 0, size), b.bytes...)
 	return nil
@@ -54,7 +60,7 @@ func (b *buffer) Write(part []byte) (int, error) {
 }
 
 func (b *buffer) release() {
-	b.budget.Add(-b.charged)
+	b.budget.used.Add(-b.charged)
 	b.bytes, b.charged = nil, 0
 }
 
