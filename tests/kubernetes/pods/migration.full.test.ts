@@ -87,15 +87,7 @@ describe.each([
 
   async function switchBack({ wasFinished = false } = {}) {
     await cluster.helm("rollback", RELEASE, "1", "--history-max=0");
-    if (!wasFinished)
-      await cluster.kubectl(
-        "rollout",
-        "restart",
-        "deployment",
-        "agones-allocator",
-        "agones-extensions",
-        `--namespace=${SYSTEM}`,
-      );
+    if (!wasFinished) await cluster.kubectl("rollout", "restart", "deployment", `--namespace=${SYSTEM}`);
     await cluster.untilServing();
     await expectAgonesToScale();
   }
