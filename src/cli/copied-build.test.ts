@@ -86,14 +86,19 @@ test("a path that may name the saves is refused, and nothing is stored", async (
   expect(existsSync(store)).toBe(false);
 });
 
-test("a release warns if a rebuild has removed the link to the saves", async () => {
-  const { release } = await setUp();
+test("a release is refused if a rebuild has removed the link to the saves", async () => {
+  const { release, run, mapping } = await setUp();
   mkdirSync("world");
   symlinkSync("../world", "build/world");
   await release();
   expect((await release()).err).not.toContain("Warning");
   rmSync("build/world");
-  expect((await release()).err).toMatch(/^Warning: .*build\/world is no longer a link/);
+  for (let attempt = 0; attempt < 2; attempt++)
+    expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("build/world is no longer a link") });
+  expect((await mapping())?.snapshot?.links).toEqual(["world"]);
+  await run("run --name=arena --timeout=0 -- build/game");
+  await release();
+  expect((await mapping())?.snapshot?.links).toEqual([]);
 });
 
 test("an older agent is given no copied build, and could not start in one", async () => {

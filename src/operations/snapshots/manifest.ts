@@ -12,7 +12,7 @@ import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
 import { changeImages } from "../images.ts";
 import { usedImages } from "../used-images.ts";
-import { lostLinkWarnings, pathProblem, variableWarnings } from "./paths.ts";
+import { pathProblem, requireLinks, variableWarnings } from "./paths.ts";
 import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
 
 const refused = (message: string): StadionError => new StadionError("Refused", message);
@@ -74,7 +74,7 @@ export async function mapSnapshot(
     if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
     return options.warned(`image ${image} keeps its snapshot, although ${change}`);
   }
-  for (const warning of lostLinkWarnings(running?.snapshot, snapshot)) options.warned(warning);
+  requireLinks(running?.snapshot, snapshot);
   if (options.dryRun) return;
   await keep();
   const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };

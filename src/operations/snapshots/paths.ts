@@ -3,6 +3,7 @@ import { realpathSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import type { Snapshot } from "#api/stadion/image-map.ts";
 import { inside } from "#runtime/file-tree.ts";
+import { StadionError } from "../errors.ts";
 import { shellWord } from "../hints.ts";
 
 /** An absolute path can begin a word, or follow a short flag or a separator, as in `-d/srv`, `--save=/srv` or a shell's command line. */
@@ -59,13 +60,13 @@ export function pathProblem(
   return outside && `${outside} leads out of the server's copy of ${folder}. Use an absolute path`;
 }
 
-/** A clean rebuild removes the link through which a game saves. */
-export function lostLinkWarnings(running: Snapshot | undefined, { source, links = [] }: Snapshot): string[] {
-  return (running?.links ?? [])
-    .filter((path) => !links.includes(path))
-    .map(
-      (path) =>
-        `${join(source, path)} is no longer a link out of the build. If the game saves there, new servers start without their saves, and lose what they save. Restore the link, and release again`,
+/** Throws `StadionError` if a link through which the game may save is gone, as after a clean rebuild. */
+export function requireLinks(running: Snapshot | undefined, { source, links = [] }: Snapshot): void {
+  const lost = running?.links?.find((path) => !links.includes(path));
+  if (lost)
+    throw new StadionError(
+      "Refused",
+      `${join(source, lost)} is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link. If you removed it on purpose, release once without copying`,
     );
 }
 
