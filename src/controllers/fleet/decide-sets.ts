@@ -36,7 +36,8 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
-  const isIrreversible = lacksSafeguards(fleet, plan);
+  // An undone build may hold the room that the restored one needs.
+  const isIrreversible = lacksSafeguards(fleet, plan) && plan.rollout.restoredRevision === undefined;
   const sizes = roll({ ...mature, old, fix, replacing, isDraining, isIrreversible }, sizing.keepsOne);
   return withOverflow(sizes, { ...plan, fleet });
 }

@@ -6,7 +6,7 @@ import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon, SPOT_TAINT, taint } from "#tests/controller-harness/node-changes.ts";
 import { policyFleet, servePolicy } from "#tests/controller-harness/policy-fleet.ts";
-import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
+import { autoscaled, fixed, patchNodeStatus, times } from "#tests/controller-harness/release-fleets.ts";
 
 async function open(size: number, options: Parameters<typeof fixed>[1] = {}, start = fixed) {
   const { world, traffic } = await start(size, { startMs: 5000, turnMs: 5000, matchMs: 1e9, ...options });
@@ -53,6 +53,17 @@ describe("a release", () => {
     for (let each = 0; each < 3; each++) await traffic.request();
     await traffic.idle(50_000);
     expect(await traffic.ready()).toEqual(times(3, "good"));
+  });
+
+  test("that hangs on a full cluster can be undone after it has taken the room of finished matches", async () => {
+    const { world, traffic, release } = await open(4, { matchMs: 10_000 });
+    await patchNodeStatus(world, { allocatable: { pods: "4" } });
+    await release("hangs", 10_000);
+    await world.scale("arena", 8);
+    for (let each = 0; each < 3; each++) await traffic.request();
+    await traffic.idle(50_000);
+    await release("good", 60_000);
+    expect(await traffic.ready()).toEqual(times(4, "good"));
   });
 
   test("gives added replicas the new build", async () => {
