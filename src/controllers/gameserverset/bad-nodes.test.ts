@@ -4,7 +4,7 @@ import { NODES } from "#api/core/resources.ts";
 import { AVOIDED_NODES_ANNOTATION } from "#rules/match/keys.ts";
 import { buildPod } from "#rules/pod/pod.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
-import { fixed } from "#tests/controller-harness/release-fleets.ts";
+import { fixed, patchNodeStatus } from "#tests/controller-harness/release-fleets.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 import { BadNodes } from "./bad-nodes.ts";
 
@@ -67,6 +67,19 @@ test.each([
   expect(await traffic.ready()).toHaveLength(24);
   const byNode = Map.groupBy(await world.servers(), ({ status }) => status?.nodeName);
   expect(Math.max(...byNode.values().map(({ length }) => length))).toBeLessThanOrEqual(9);
+});
+
+test("a Pod that waits for a new node has no preference, and is not replaced again", async () => {
+  const { world, traffic } = await fixed(0, { spec: { scheduling: "Distributed" }, turnMs: 1000 });
+  traffic.behavesAs = () => "exits";
+  await world.scale("arena", 1);
+  await traffic.idle(1000);
+  await patchNodeStatus(world, { allocatable: { pods: "0" } });
+  await traffic.idle(20_000);
+  const waiting = await world.nodes.pods();
+  expect(waiting.map(({ spec }) => [spec.nodeName, spec.affinity])).toEqual([[undefined, undefined]]);
+  await traffic.idle(20_000);
+  expect(await world.nodes.pods()).toEqual(waiting);
 });
 
 describe("after a failed start on the only node", () => {

@@ -72,6 +72,16 @@ export class BadNodes {
     return lists;
   }
 
+  /**
+   * Of the servers that fit on no node, returns those to create again without a preference, because Karpenter before 1.5 adds no node
+   * for them. It then forgets all nodes, since a full cluster offers no choice.
+   */
+  withdraw(unschedulable: readonly GameServer[]): readonly GameServer[] {
+    const steered = unschedulable.filter((server) => avoidedNodesOf(server).length > 0);
+    if (steered.length > 0) this.#entries.clear();
+    return steered;
+  }
+
   #expire(now: number): void {
     for (const [node, { at, lifeMs }] of this.#entries) if (now >= at + lifeMs + AVOID_MS) this.#entries.delete(node);
   }

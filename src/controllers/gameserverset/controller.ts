@@ -204,6 +204,8 @@ class SetReconciler {
     const current = test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers;
     const nodeOf = ({ status }: GameServer): Node | undefined => informers.nodes.lister.get(status?.nodeName ?? "");
     const predecessors = decidePredecessors({ fleet, servers: current, keepsFiles, maxReplicasOf, nodeOf, now });
+    const fitsNowhere = (server: GameServer): boolean => why.obstacleOf(server)?.reason === "ServersUnschedulable";
+    const starting = current.filter((server) => server.status?.state === "Starting" && !isBeingDeleted(server));
     const decision = decideScale({
       set,
       servers: current,
@@ -214,8 +216,8 @@ class SetReconciler {
       surge: isHeld ? 0 : replacementSurge(set, fleet, fleetSets),
       isMakingRoom,
       availabilityOf,
-      needsRoom: (server) =>
-        fleet?.spec.strategy?.type === "Recreate" && why.obstacleOf(server)?.reason === "ServersUnschedulable",
+      needsRoom: (server) => fleet?.spec.strategy?.type === "Recreate" && fitsNowhere(server),
+      withdrawn: memory.badNodes.withdraw(starting.filter(fitsNowhere)),
       replacementBudget: replacementFailures.budget(now),
     });
 
@@ -294,7 +296,7 @@ class SetReconciler {
     const [failures, isTracked] = items[0] ? [memory.replacementFailures, isReplacement] : [memory.failures, isRegular];
     const [now, began] = [clock.now(), clock.monotonic()];
     const errors: unknown[] = [];
-    // On a full cluster there is no choice, and Karpenter before 1.5 adds no node for a Pod with this preference.
+    // On a full cluster there is no choice.
     const avoids = safeguardsOf(this.#fleetOf(set) ?? set).avoidsBadNodes && mayAvoidNodes(set) && !lacksNodes(set);
     const avoided = avoids ? memory.badNodes.forBatch(items.length, now) : [];
     failures.onCreating(items.length, now);

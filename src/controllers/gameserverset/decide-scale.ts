@@ -37,6 +37,8 @@ export interface ScaleSnapshot extends Surroundings {
   readonly replacementBudget: number;
   /** A rollout needs room, which only servers on available nodes can free. */
   readonly isMakingRoom?: boolean;
+  /** Servers without a node that must be created again. */
+  readonly withdrawn?: readonly GameServer[];
 }
 
 export interface ScaleDecision {
@@ -87,7 +89,7 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   let recheckAfterMs: number | undefined;
 
   const living = servers.filter((server) => !isBeingDeleted(server));
-  const first = removedFirst(living, snapshot);
+  const first = removedFirst(living, snapshot).union(new Set(snapshot.withdrawn));
   for (const server of living) {
     const state = server.status?.state;
     const hold = state === "Error" ? errorHoldLeft(server, now) : 0;
