@@ -189,6 +189,13 @@ describe("flags of start", () => {
     });
     await cluster.servers("simple-game-server", 3);
     expect(await pids()).toEqual(before);
+    // Idle servers at an address that is removed would be replaced.
+    await cluster.ask({
+      method: "PATCH",
+      path: "/apis/agones.dev/v1/namespaces/default/fleets/simple-game-server",
+      body: { metadata: { annotations: { "stadion.dev/move-idle-servers": "false" } } },
+      headers: { "content-type": "application/merge-patch+json" },
+    });
     await cluster.stop();
 
     await cluster.start();
