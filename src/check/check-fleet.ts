@@ -13,7 +13,6 @@ import { apiAllocator, serviceAllocator } from "./allocators.ts";
 import { type Context, waitUntil } from "./context.ts";
 import type { Placement } from "./decide-placement.ts";
 import { whyNotStarted } from "./diagnose.ts";
-import { judge, type Violation } from "./judge/judge.ts";
 import { gameSpec } from "./manifests.ts";
 import type { Matches, MatchRequest } from "./matches.ts";
 import { SHORT_MATCH_MS } from "./player.ts";
@@ -154,8 +153,9 @@ async function whyShort(context: Context, servers: readonly GameServer[]): Promi
 async function checkLeaks(context: Context, replicas: number): Promise<void> {
   const { results, objects } = context;
   let servers: GameServer[] = [];
-  let violations: Violation[] = [];
   let failure: unknown;
+  const inState = (state: string): GameServer[] => servers.filter(({ status }) => status?.state === state);
+  const isShort = (): boolean => inState("Ready").length + inState("Allocated").length < replicas;
   const hasSettled = async (): Promise<boolean> => {
     try {
       servers = ofFleet(await objects.listServers());
@@ -164,20 +164,14 @@ async function checkLeaks(context: Context, replicas: number): Promise<void> {
       failure = error;
       return false;
     }
-    const states = servers.map((each) => ({
-      server: each.metadata.name ?? "",
-      state: each.status?.state ?? "",
-      build: "",
-    }));
-    violations = judge([{ type: "settled", at: 0, region: "", replicas, servers: states }]);
-    return violations.length === 0;
+    return inState("Allocated").length === 0 && !isShort();
   };
   if (await waitUntil(context, hasSettled, 500)) return results.pass("leaks");
   if (failure) return results.cannotCheck("leaks", { reason: "ApiFailed", cause: messageOf(failure) });
-  for (const { rule, entry } of violations) {
-    const { server = "" } = entry;
+  for (const { metadata } of inState("Allocated")) {
+    const { name: server = "" } = metadata;
     const node = objects.watch.server(server)?.status?.nodeName;
-    const leak = { reason: "ServerLeaked", cause: "the server is Allocated, but has no match", server, node } as const;
-    results.fail("leaks", rule === "no server leaks" ? leak : await whyShort(context, servers));
+    results.fail("leaks", { reason: "ServerLeaked", cause: "the server is Allocated, but has no match", server, node });
   }
+  if (isShort()) results.fail("leaks", await whyShort(context, servers));
 }

@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { type Launch, placeholderOf } from "#api/core/supervision.ts";
-import type { Settings } from "#check/judge/history.ts";
+import type { Settings } from "../judge/history.ts";
 import { type GameServer, SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { sdkMethods } from "#sdkserver/sdk-handlers.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";

@@ -1,6 +1,6 @@
 /** Parties, and the backends that find them a game. Each call goes to any backend, and each backend has a Node.js client of its own. */
 
-import type { EntryOf } from "#check/judge/history.ts";
+import type { EntryOf } from "../judge/history.ts";
 import {
   type AllocateRequest,
   type Allocation,

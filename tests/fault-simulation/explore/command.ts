@@ -1,6 +1,7 @@
 /** `npm run test:explore`: runs consecutive seeds, and reduces each failure to the fewest features. */
 import { Command, InvalidArgumentError } from "commander";
-import { describeEntry, select } from "#check/judge/history.ts";
+import { describeEntry } from "#check/judge.ts";
+import { select } from "../judge/history.ts";
 import { Coverage } from "./coverage.ts";
 import { describeFailure, explore, type Failure } from "./explore.ts";
 import { consistent, FEATURES, type Feature, featuresOf, missingPairs, reduce } from "./features.ts";

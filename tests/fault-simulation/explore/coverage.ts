@@ -1,7 +1,7 @@
 /** Counts what each rule has really judged in a batch of runs. */
-import { Facts } from "#check/judge/facts.ts";
-import { type History, select } from "#check/judge/history.ts";
-import { casesOf, type Rule } from "#check/judge/judge.ts";
+import { Facts } from "../judge/facts.ts";
+import { type History, select } from "../judge/history.ts";
+import { casesOf, type Rule } from "../judge/judge.ts";
 
 const percent = (part: number, whole: number): string => (whole > 0 ? `${((100 * part) / whole).toFixed(1)}%` : "-");
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type History, select } from "#check/judge/history.ts";
+import { type History, select } from "../judge/history.ts";
 import { Coverage } from "./coverage.ts";
 import { describeFailure, explore } from "./explore.ts";
 import { type Feature, featuresOf, missingPairs, reduce } from "./features.ts";

@@ -1,7 +1,7 @@
 /** One run with the features of a seed: traffic under faults, then time to recover, and then a few more matches. */
 
-import type { Entry, History } from "#check/judge/history.ts";
-import { judge, storyOf } from "#check/judge/judge.ts";
+import type { Entry, History } from "../judge/history.ts";
+import { judge, storyOf } from "../judge/judge.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
 import { createPolicy } from "../fleets.ts";
 import { Peer } from "../peers.ts";

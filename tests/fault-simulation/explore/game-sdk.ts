@@ -1,6 +1,6 @@
 /** A game's SDK. It records each call with its result. */
 import { create, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
-import type { EntryOf } from "#check/judge/history.ts";
+import type { EntryOf } from "../judge/history.ts";
 import { SDK as Beta } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { sdkMethods } from "#sdkserver/sdk-handlers.ts";

@@ -1,7 +1,7 @@
 /** Looks in a history for the causes of the failures in `known-failures.ts`. */
-import { isHindered } from "#check/judge/call-rules.ts";
-import { type Facts, isEnding, LAG_MS } from "#check/judge/facts.ts";
-import { between, type Entry, type EntryOf, type History, select } from "#check/judge/history.ts";
+import { isHindered } from "../judge/call-rules.ts";
+import { type Facts, isEnding, LAG_MS } from "../judge/facts.ts";
+import { between, type Entry, type EntryOf, type History, select } from "../judge/history.ts";
 import type { Feature } from "./features.ts";
 import { urlOf } from "./http.ts";
 

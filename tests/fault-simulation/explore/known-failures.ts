@@ -2,10 +2,10 @@
  * Bugs that the simulation finds and that are not fixed yet. Each is also in docs/known-issues.md.
  * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
  */
-import { isHindered } from "#check/judge/call-rules.ts";
-import { Facts, LAG_MS } from "#check/judge/facts.ts";
-import { between, type EntryOf, type History, select } from "#check/judge/history.ts";
-import type { Rule, Violation } from "#check/judge/judge.ts";
+import { isHindered } from "../judge/call-rules.ts";
+import { Facts, LAG_MS } from "../judge/facts.ts";
+import { between, type EntryOf, type History, select } from "../judge/history.ts";
+import type { Rule, Violation } from "../judge/judge.ts";
 import type { Feature } from "./features.ts";
 import {
   apiOutages,

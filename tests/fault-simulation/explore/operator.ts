@@ -6,7 +6,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import type { Observation } from "#check/judge/history.ts";
+import type { Observation } from "../judge/history.ts";
 import { RESTORE_MARKER } from "#kube/restore-marker.ts";
 import { fleetOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";

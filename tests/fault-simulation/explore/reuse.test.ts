@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { expect, test } from "vitest";
-import { select } from "#check/judge/history.ts";
+import { select } from "../judge/history.ts";
 import { describeFailure, explore } from "./explore.ts";
 import { consistent, type Feature } from "./features.ts";
 

@@ -1,6 +1,6 @@
 /** Records what each GameServer holds for its players, whenever that changes. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Settings } from "#check/judge/history.ts";
+import type { Settings } from "../judge/history.ts";
 import { versionOf } from "#tests/controller-harness/changes.ts";
 import { INITIAL_SCORE } from "../records.ts";
 import { countOf, stateOf } from "../server-oracle.ts";

@@ -14,7 +14,7 @@ import { loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { Rule } from "#check/judge/judge.ts";
+import type { Rule } from "#check/judge.ts";
 import { reportText } from "#check/report-text.ts";
 import type { CheckResult } from "#check/results.ts";
 import { ROOT } from "#tests/conformance/workspace.ts";

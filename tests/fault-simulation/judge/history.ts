@@ -1,7 +1,4 @@
-/**
- * What players, games, backends and an operator saw, as plain data in the order of time. Times are milliseconds on one clock.
- * Nothing in this folder imports the product or the simulation, so that it can also judge a real cluster.
- */
+/** What players, games, backends and an operator saw, as plain data in the order of time. Times are milliseconds on one clock. */
 export type Settings = Readonly<Record<string, string>>;
 
 /** A party wants a game. `match` names this wish, whether or not its backend sends a match ID. */
@@ -246,14 +243,3 @@ export const select = <T extends Entry["type"]>(
 
 export const between = (history: History, from: number, until: number): History =>
   history.filter(({ at }) => at >= from && at <= until);
-
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)}s`;
-
-export function describeEntry({ at, type, match, server, ...rest }: Entry): string {
-  const details = Object.entries(rest).flatMap(([key, value]) => {
-    const text = typeof value === "object" ? JSON.stringify(value) : value;
-    if (!text || text === "{}" || text === "[]") return [];
-    return `${key}=${key === "since" || key === "until" ? seconds(Number(value)) : text}`;
-  });
-  return [seconds(at).padStart(9), type.padEnd(9), match, server, ...details].filter(Boolean).join(" ");
-}

@@ -1,8 +1,9 @@
 /** Decides whether Stadion kept its promises in a history. A rule is silent if the history has none of the entries that it reads. */
+import { describeEntry } from "#check/judge.ts";
 import { CALL_RULES } from "./call-rules.ts";
 import { Facts } from "./facts.ts";
 import { FLEET_RULES } from "./fleet-rules.ts";
-import { describeEntry, type Entry, type History } from "./history.ts";
+import type { Entry, History } from "./history.ts";
 import { MATCH_RULES } from "./match-rules.ts";
 import type { Case } from "./rule.ts";
 import { SERVER_RULES } from "./server-rules.ts";
