@@ -1,4 +1,4 @@
-/** The gRPC connection from an allocator to a processor. It breaks when either is killed. */
+/** The gRPC connection from an allocator to a processor. It breaks when either is killed, and is silent while one is paused. */
 import { Code, ConnectError, createRouterTransport, type Transport } from "@connectrpc/connect";
 import type { ProcessorConnection } from "#allocation/processor/find-leader.ts";
 import type { Processor } from "./programs.ts";
@@ -7,10 +7,13 @@ import type { Process } from "./timeline.ts";
 const LATENCY_MS = 1;
 
 export function connectToProcessor(client: Process, { process, routes }: Processor): ProcessorConnection {
+  let router: Transport | undefined;
   const open = async (): Promise<Transport> => {
+    if (!process.killed.aborted) await process.unlessKilled(process.sleep(LATENCY_MS));
     await client.sleep(LATENCY_MS);
     if (process.killed.aborted) throw new ConnectError("connection refused", Code.Unavailable);
-    return createRouterTransport(await routes);
+    router ??= createRouterTransport(await routes);
+    return router;
   };
   const transport: Transport = {
     unary: async (...call) => (await open()).unary(...call),

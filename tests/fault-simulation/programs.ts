@@ -119,6 +119,7 @@ export function startAllocator(simulation: Simulation, process: Process): Alloca
 }
 
 export interface Processor extends Program {
+  readonly leaseLink: Link;
   readonly routes: Promise<(router: ConnectRouter) => void>;
 }
 
@@ -126,7 +127,7 @@ export function startProcessor(simulation: Simulation, process: Process): Proces
   // Only Agones' clients need frequent pulls, which would take much of a run's time.
   const config = configOf(PROCESSOR.options, simulation.settings.allocatorRate, "--pull-interval=10s");
   const fence = new WriteFence(process);
-  const { client, leases, link } = connect(simulation.network, process, config, fence);
+  const { client, leases, link, leaseLink } = connect(simulation.network, process, config, fence);
   const common = { gates: parseFeatureGates(config.featureGates), clock: process, log };
   const endpointsOf = endpointsIn(simulation, process);
   const { allocate, runnables } = inProcessAllocator(config, {
@@ -149,7 +150,7 @@ export function startProcessor(simulation: Simulation, process: Process): Proces
   });
   const groups = [runnables, [processorElector(leases, config, { ...common, fence })], [leading]];
   const exited = untilDeposed(fence, runGroups(groups, new AbortController().signal, log)).catch(ignoreLostLease);
-  return { process, link, exited, routes: routes.promise };
+  return { process, link, leaseLink, exited, routes: routes.promise };
 }
 
 export interface Controller extends Program {

@@ -6,6 +6,7 @@ import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { closedLoop, slowUpdates } from "./ordinary-scenarios.ts";
 import { burst, keyedBurst, overload } from "./overload-scenarios.ts";
 import { partialOutage } from "./partial-outage-scenario.ts";
+import { processorFailover } from "./processor-scenario.ts";
 import { brokenRegion, darkRegion, regionStorm } from "./region-scenario.ts";
 import { reuse } from "./reuse-scenario.ts";
 import { type Settings, Simulation } from "./simulation.ts";
@@ -24,6 +25,7 @@ export const SCENARIOS = {
   chaos,
   reuse,
   failover,
+  "processor-failover": processorFailover,
   "slow-updates": slowUpdates,
   "closed-loop": closedLoop,
   burst,

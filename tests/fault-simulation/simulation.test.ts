@@ -45,6 +45,10 @@ test("a deposed leader stops writing, and a seed determines the whole run", { ta
   expect(second).toEqual(first);
 });
 
+test.for([2, 3])("allocation recovers from a failed processor (seed %i)", { tags: "slow" }, async (seed) => {
+  expect((await run("processor-failover", seed)).allocations).toBeGreaterThan(80);
+});
+
 test.for([1, 2, 3, 4])("a few slow updates harm no other request (seed %i)", { tags: "slow" }, async (seed) => {
   expect((await run("slow-updates", seed))["slow or unserved"]).toBeGreaterThan(1);
 });

@@ -138,6 +138,8 @@ export class Process implements Clock {
   readonly #startedAt: number;
   readonly #killed = new AbortController();
   readonly killed = this.#killed.signal;
+  /** Its timers are held back until this true time. */
+  pausedUntil = 0;
 
   constructor(timeline: Timeline, role: Role, name: string, skewMs = 0) {
     this.name = name;
@@ -171,7 +173,13 @@ export class Process implements Clock {
 
   /** As in Node.js, a timer takes at least 1 ms. */
   after(ms: number, callback: () => void): () => void {
-    return this.#timeline.after(Math.max(1, ms), () => this.killed.aborted || callback());
+    const fire = (): void => {
+      const pauseMs = this.pausedUntil - this.#timeline.now;
+      if (pauseMs > 0) cancel = this.#timeline.after(pauseMs, fire);
+      else if (!this.killed.aborted) callback();
+    };
+    let cancel = this.#timeline.after(Math.max(1, ms), fire);
+    return () => cancel();
   }
 
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
