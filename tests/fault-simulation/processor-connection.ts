@@ -1,6 +1,6 @@
 /** The gRPC connection from an allocator to a processor. It breaks when either is killed, and is silent while one is paused. */
 import { Code, ConnectError, createRouterTransport, type Transport } from "@connectrpc/connect";
-import type { ProcessorConnection } from "#allocation/processor/find-leader.ts";
+import type { ProcessorConnection } from "#allocation/processor/processor-stream.ts";
 import type { Processor } from "./programs.ts";
 import type { Process } from "./timeline.ts";
 
@@ -24,7 +24,7 @@ export function connectToProcessor(client: Process, { process, routes }: Process
       return { ...response, message: deliver(response.message, process, client) };
     },
   };
-  return { address: process.name, transport, close: () => {} };
+  return { transport, close: () => {} };
 }
 
 async function* deliver<T>(messages: AsyncIterable<T>, from: Process, to: Process): AsyncGenerator<T> {

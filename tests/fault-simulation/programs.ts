@@ -1,7 +1,6 @@
 /** Stadion's programs, from their own flags and wiring, on the simulated network. */
 import type { ConnectRouter } from "@connectrpc/connect";
 import type { Pipeline, PipelineOptions } from "#allocation/pipeline.ts";
-import { openProcessorServer } from "#allocation/processor/processor-server.ts";
 import { RemoteEndpoint } from "#allocation/route/remote-endpoint.ts";
 import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
@@ -17,9 +16,10 @@ import { runGroups, whileOpen } from "#runtime/runnable.ts";
 import type { GameRuns } from "#sdkserver/runs/game-runs.ts";
 import { SIDECAR_CONNECTIONS, wireSidecar } from "#sdkserver/sidecar/sidecar.ts";
 import { restoredState, storedAsJson } from "#sdkserver/writes/stored-changes.ts";
-import { configuredAllocator, inProcessAllocator, processorElector } from "../../src/bin/wiring/allocation.ts";
+import { configuredAllocator } from "../../src/bin/wiring/allocation.ts";
 import { CONTROLLER_LEASE, controllerOptions } from "../../src/bin/wiring/controller.ts";
 import { apiTransports } from "../../src/bin/wiring/kubernetes-surface.ts";
+import { wireProcessor } from "../../src/bin/wiring/processor.ts";
 import { ALLOCATOR, PROCESSOR } from "../../src/bin/wiring/settings-allocation.ts";
 import { CONTROLLER } from "../../src/bin/wiring/settings-kubernetes.ts";
 import { PORTS } from "./cluster-oracle.ts";
@@ -124,32 +124,15 @@ export interface Processor extends Program {
 }
 
 export function startProcessor(simulation: Simulation, process: Process): Processor {
-  // Only Agones' clients need frequent pulls, which would take much of a run's time.
-  const config = configOf(PROCESSOR.options, simulation.settings.allocatorRate, "--pull-interval=10s");
-  const fence = new WriteFence(process);
-  const { client, leases, link, leaseLink } = connect(simulation.network, process, config, fence);
-  const common = { gates: parseFeatureGates(config.featureGates), clock: process, log };
-  const endpointsOf = endpointsIn(simulation, process);
-  const { allocate, runnables } = inProcessAllocator(config, {
-    ...common,
-    surface: { client },
-    endpointsOf,
-    isProcessor: true,
-  });
+  const config = configOf(PROCESSOR.options, simulation.settings.allocatorRate, "--leader-election");
+  const { link, leaseLink, ...surface } = connect(simulation.network, process, config);
+  const gates = parseFeatureGates(config.featureGates);
+  const context = { surface, gates, endpointsOf: endpointsIn(simulation, process), clock: process, log };
   const routes = Promise.withResolvers<Awaited<Processor["routes"]>>();
-  const server = openProcessorServer(
-    { ...common, allocate, port: 0, pullIntervalMs: config.pullInterval },
-    async (served) => {
-      routes.resolve(served);
-      return NO_SOCKET;
-    },
-  );
-  const leading = whileOpen("processor", async () => {
-    (await server).lead();
-    return server;
-  });
-  const groups = [runnables, [processorElector(leases, config, { ...common, fence })], [leading]];
-  const exited = untilDeposed(fence, runGroups(groups, new AbortController().signal, log)).catch(ignoreLostLease);
+  const exited = wireProcessor(config, context, async (served) => {
+    routes.resolve(served);
+    return NO_SOCKET;
+  }).then(({ groups }) => runGroups(groups, new AbortController().signal, log));
   return { process, link, leaseLink, exited, routes: routes.promise };
 }
 

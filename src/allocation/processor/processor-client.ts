@@ -1,28 +1,23 @@
-/** Sends allocation requests to the leading processor in batches, and follows it across failovers. */
+/** Sends allocation requests in batches to the leading processor, or to a standby while no leader responds. */
 import { randomUUID } from "node:crypto";
 import { toBinary } from "@bufbuild/protobuf";
-import { createClient } from "@connectrpc/connect";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
-import { Processor, type ResponseWrapper } from "#proto/gen/allocation/processor_pb.ts";
-import type { Clock } from "#runtime/clock.ts";
+import type { ResponseWrapper } from "#proto/gen/allocation/processor_pb.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { type Call, waitSecondsOf } from "../call.ts";
 import { failure, failureOf, isOverload } from "../failure.ts";
 import { type Allocate, cancelled, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { toRequest } from "../protocol/request.ts";
-import { findLeader, type ProcessorConnection } from "./find-leader.ts";
-import { Outbox, unwrap } from "./protocol.ts";
+import { findProcessor, isResponding, SILENCE_MS } from "./find-processor.ts";
+import { ProcessorStream, type StreamOptions } from "./processor-stream.ts";
+import { unwrap } from "./protocol.ts";
 
-export interface ProcessorClientOptions {
+export interface ProcessorClientOptions extends StreamOptions {
   /** The current `ip:port` of every processor. */
   readonly addresses: () => Promise<readonly string[]>;
-  /** Default: over HTTP/2. */
-  readonly connect?: (address: string) => ProcessorConnection;
-  readonly clientId: string;
   readonly maxBatchSize: number;
-  readonly clock: Clock;
   readonly log: Logger;
 }
 
@@ -32,6 +27,8 @@ interface Pending {
   readonly request: AllocationRequest;
   readonly bytes: number;
   readonly settle: (outcome: Outcome) => void;
+  /** Where it was last sent. */
+  stream?: ProcessorStream;
   /** A processor that was lost may have allocated for its key. */
   inDoubt?: boolean;
 }
@@ -43,7 +40,7 @@ const LOST = failed(
 
 /** A request's own wait is added to this. */
 const TIMEOUT_SECONDS = 30;
-const RECONNECT_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** A value takes at least two bytes, so even with one more request of the largest size, the processor accepts the batch. */
 const FULL_BATCH_BYTES = 512 * 1024;
 /** The largest value of the field. */
@@ -51,34 +48,75 @@ const MAX_TIMEOUT_MS = 2 ** 32 - 1;
 
 export class ProcessorClient implements Runnable {
   readonly name = "processor client";
-  /** Takes valid requests. While there is no leader they are queued. */
+  /** Takes valid requests. While no processor serves, they are queued. */
   readonly allocate: Allocate = (allocation, call) => this.#allocate(allocation, call).catch(outcomeOfError);
   readonly #options: ProcessorClientOptions;
   /** Both by request ID, in arrival order. */
   #queued = new Map<string, Pending>();
   readonly #sent = new Map<string, Pending>();
-  #outbox: Outbox | undefined;
-  #isPulled = false;
+  /** Gets the new requests. */
+  #current: ProcessorStream | undefined;
+  /** Earlier streams, which stay open until their requests have ended. */
+  readonly #retired = new Set<ProcessorStream>();
 
   constructor(options: ProcessorClientOptions) {
     this.#options = options;
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { addresses, connect, clock, log } = this.#options;
+    const { clock, log } = this.#options;
     let hasWarned = false;
     while (!signal.aborted) {
       try {
-        const leader = await findLeader(await addresses(), signal, connect);
-        log.info({ address: leader.address }, "connected to the processor");
+        await this.#chooseProcessor(signal);
         hasWarned = false;
-        await this.#stream(leader, signal);
       } catch (error) {
         if (!hasWarned && !signal.aborted) log.warn({ error }, "no connection to the processor; retrying");
         hasWarned = true;
       }
-      await clock.sleep(RECONNECT_MS, signal).catch(() => {});
+      for (const stream of this.#retired)
+        if (!this.#sent.values().some((pending) => pending.stream === stream)) {
+          this.#retired.delete(stream);
+          stream.close();
+        }
+      await clock.sleep(CHECK_INTERVAL_MS, signal).catch(() => {});
     }
+    for (const stream of [this.#current, ...this.#retired]) stream?.close();
+  }
+
+  /** Moves to a better processor, if there is one. Rejects if none serves. */
+  async #chooseProcessor(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#options;
+    const last = this.#current;
+    const isServed = last !== undefined && (await isResponding(last, signal, clock));
+    if (isServed && last.isLeader) return;
+    const addresses = await this.#options.addresses();
+    const candidates = addresses
+      .filter((address) => address !== last?.address || last.closed.aborted)
+      .map((address) => this.#open(address));
+    const search = { acceptsStandby: !isServed, lastAddress: last?.address, signal, clock };
+    const next = await findProcessor(candidates, search);
+    if (!next && !isServed) throw new Error(`no processor serves at ${addresses.join(", ")}`);
+    if (!next) return;
+    log.info({ address: next.address, isLeader: next.isLeader }, "connected to the processor");
+    this.#current = next;
+    if (last) this.#retired.add(last);
+    if (last && !isServed && last.quietMs >= SILENCE_MS) this.#takeBack(last, "silent");
+    this.#sendBatch();
+  }
+
+  #open(address: string): ProcessorStream {
+    const stream: ProcessorStream = new ProcessorStream(address, this.#options, {
+      onPull: () => this.#sendBatch(),
+      onResponses: (responses) => this.#receive(stream, responses),
+      onEnd: (isDrained, error) => {
+        if (error && stream === this.#current)
+          this.#options.log.warn({ address, error }, "lost the connection to the processor");
+        this.#takeBack(stream, isDrained ? "drained" : "lost");
+        this.#sendBatch();
+      },
+    });
+    return stream;
   }
 
   async #allocate(allocation: GameServerAllocation, call: Call): Promise<Outcome> {
@@ -92,7 +130,7 @@ export class ProcessorClient implements Runnable {
     // A request that was sent stays pending: only the processor knows whether the cancellation came in time.
     const cancel = (): void => {
       if (this.#queued.delete(id)) settle(refused(failureOf(signal.reason)));
-      else this.#outbox?.send({ case: "cancelRequestId", value: id });
+      else pending.stream?.outbox.send({ case: "cancelRequestId", value: id });
     };
     const seconds = TIMEOUT_SECONDS + waitSecondsOf(call);
     const cancelTimer = this.#options.clock.after(seconds * 1000, () => {
@@ -115,45 +153,26 @@ export class ProcessorClient implements Runnable {
     return isOverload(ended.failure) ? LOST : failed(ended.failure, true);
   }
 
-  async #stream(leader: ProcessorConnection, signal: AbortSignal): Promise<void> {
-    const outbox = new Outbox();
-    this.#outbox = outbox;
-    outbox.send({ case: undefined });
-    let isDrained = false;
-    try {
-      const processor = createClient(Processor, leader.transport);
-      for await (const { payload } of processor.streamBatches(outbox.messages(this.#options.clientId), { signal })) {
-        if (payload.case === "drained") isDrained = true;
-        else if (payload.case === "batchResponse") this.#receive(payload.value.responses);
-        else if (payload.case === "pull") {
-          this.#isPulled = true;
-          this.#sendBatch();
-        }
-      }
-    } finally {
-      this.#isPulled = false;
-      outbox.end();
-      leader.close();
-      this.#requeue(isDrained);
-    }
-  }
-
   #sendBatch(): void {
-    if (!this.#isPulled || this.#queued.size === 0) return;
-    this.#isPulled = false;
-    const { maxBatchSize } = this.#options;
+    const stream = this.#current;
+    if (!stream?.isPulled || this.#queued.size === 0) return;
+    stream.isPulled = false;
+    const { maxBatchSize, clock } = this.#options;
     const requests = [];
     let bytes = 0;
     for (const [requestId, pending] of this.#queued) {
       this.#queued.delete(requestId);
       this.#sent.set(requestId, pending);
-      const { caller, deadline, dryRun, hasAlternative } = pending.call;
+      pending.stream = stream;
+      const { arrived, caller, deadline, dryRun, hasAlternative } = pending.call;
       const { remainingMs } = deadline;
+      // A request that is sent again is a retry, and must not restart a match that was ended meanwhile.
+      const retryMs = (caller.hint?.retryMs ?? 0) + (pending.inDoubt ? Math.ceil(clock.monotonic() - arrived) : 0);
       requests.push({
         namespaces: caller.namespaces?.slice(),
         viaApiServer: caller.viaApiServer,
         callId: caller.hint?.id,
-        retryMs: caller.hint?.retryMs,
+        retryMs,
         nonce: caller.hint?.nonce,
         server: caller.hint?.server,
         loadId: caller.loadId,
@@ -166,27 +185,31 @@ export class ProcessorClient implements Runnable {
       bytes += pending.bytes;
       if (requests.length >= maxBatchSize || bytes > FULL_BATCH_BYTES) break;
     }
-    this.#outbox?.send({ case: "batchRequest", value: { batchId: randomUUID(), requests } });
+    stream.outbox.send({ case: "batchRequest", value: { batchId: randomUUID(), requests } });
   }
 
-  #receive(responses: readonly ResponseWrapper[]): void {
+  #receive(stream: ProcessorStream, responses: readonly ResponseWrapper[]): void {
     for (const response of responses) {
       const pending = this.#sent.get(response.requestId);
-      pending?.settle(unwrap(pending.allocation, response));
+      if (pending?.stream !== stream) continue;
+      pending.settle(unwrap(pending.allocation, response));
       this.#sent.delete(response.requestId);
     }
   }
 
-  /** After a stream ends, queues the requests again that cannot allocate twice, and fails the others. */
-  #requeue(isDrained: boolean): void {
+  /** Queues a stream's requests again if they cannot allocate twice. The others fail, unless a response can still come. */
+  #takeBack(stream: ProcessorStream, why: "drained" | "lost" | "silent"): void {
     const again = new Map<string, Pending>();
     for (const [id, pending] of this.#sent) {
-      const isSafe = isDrained || pending.call.dryRun || pending.request.idempotencyKey !== "";
-      pending.inDoubt ||= !isDrained && !pending.call.dryRun;
+      const hadNoEffect = why === "drained" || pending.call.dryRun;
+      const isSafe = hadNoEffect || pending.request.idempotencyKey !== "";
+      if (pending.stream !== stream || (why === "silent" && !isSafe)) continue;
+      this.#sent.delete(id);
+      if (why === "silent") stream.outbox.send({ case: "cancelRequestId", value: id });
+      pending.inDoubt ||= !hadNoEffect;
       if (isSafe && !pending.call.signal.aborted) again.set(id, pending);
       else pending.settle(LOST);
     }
-    this.#sent.clear();
-    this.#queued = new Map([...again, ...this.#queued]);
+    if (again.size > 0) this.#queued = new Map([...again, ...this.#queued]);
   }
 }

@@ -36,7 +36,9 @@ export interface ProcessorOptions {
 
 export interface ProcessorServer {
   readonly port: number;
-  /** Starts to accept clients. Until then, health checks report NOT_SERVING. */
+  /** Accepts clients that find no leader. A former leader ends its streams, so that their clients look for the next. */
+  standBy(): void;
+  /** Accepts clients, and reports SERVING to their health checks. */
   lead(): void;
   /** Finishes running requests and hands the others back to their clients, within `graceMs`. */
   close(graceMs?: number): Promise<void>;
@@ -60,12 +62,12 @@ export async function openProcessorServer(
   const waitsEnd = endOfWaits(closing.signal);
   const health = new GrpcHealth(HEALTH_SERVICE);
   const streams = new Set<ClientStream>();
-  let isLeader = false;
+  let role: "starting" | "standby" | "leader" | "closed" = "starting";
   const routes: Routes = (router) => {
     health.register(router);
     router.service(Processor, {
       streamBatches: (incoming) => {
-        if (!isLeader) throw new ConnectError("this processor is not the leader", Code.Unavailable);
+        if (role === "starting" || role === "closed") throw new ConnectError(`this processor is ${role}`, Code.Unavailable);
         const stream = new ClientStream(options, waitsEnd);
         streams.add(stream);
         void stream.serve(incoming).then(() => streams.delete(stream));
@@ -76,12 +78,19 @@ export async function openProcessorServer(
   const server = await listen(routes, options);
   return {
     port: server.port,
+    standBy: () => {
+      if (role === "closed") return;
+      if (role === "leader") for (const stream of streams) stream.end();
+      role = "standby";
+      health.setServing(false);
+    },
     lead: () => {
-      isLeader = true;
+      if (role === "closed") return;
+      role = "leader";
       health.setServing(true);
     },
     close: (graceMs = DRAIN_MS) => {
-      isLeader = false;
+      role = "closed";
       health.close();
       for (const stream of streams) stream.finish();
       closing.abort();
@@ -123,9 +132,7 @@ class ClientStream {
         this.#options.log.warn({ error }, "refused a processor client's message");
       } else this.#options.log.debug({ error }, "processor client disconnected");
     }
-    for (const request of this.#running.values()) request.abort(canceled());
-    this.#cancelPull();
-    this.#outbox.end();
+    this.end();
   }
 
   async *responses(): ReturnType<Outbox["messages"]> {
@@ -133,6 +140,16 @@ class ClientStream {
     if (this.#refusal) throw this.#refusal;
   }
 
+  /** Cancels the running requests. Their client cannot tell whether they took a server. */
+  end(): void {
+    // A client would send refused input again after `drained`.
+    if (this.#refusal) this.#outbox.end();
+    this.finish();
+    this.#outbox.end();
+    for (const request of this.#running.values()) request.abort(canceled());
+  }
+
+  /** Takes no more requests, and ends the stream after the running ones. */
   finish(): void {
     this.#isFinishing = true;
     this.#cancelPull();
@@ -162,7 +179,7 @@ class ClientStream {
     }
   }
 
-  /** Resolves with `undefined` for a request that is left to the next leader. */
+  /** Resolves with `undefined` for a request that is left to another processor. */
   async #allocate(
     {
       requestId,

@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { connect } from "node:http2";
+import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -11,6 +13,7 @@ import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { type CallOptions, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { HeldAllocator, openTestCluster, runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
 import { resultOf, startCall } from "#tests/process-harness/raw-grpc.ts";
 import { noServer, overloaded, statusFailure } from "../failure.ts";
 import { type Allocate, refused } from "../outcome.ts";
@@ -33,7 +36,7 @@ async function openProcessor(allocate: Allocate, leads = true): Promise<Processo
   return server;
 }
 
-function clientOf(servers: readonly ProcessorServer[], time = clock) {
+function clientOf(servers: readonly { port: number }[], time = clock) {
   const addresses = async (): Promise<string[]> => servers.map(({ port }) => `127.0.0.1:${port}`);
   const client = new ProcessorClient({ addresses, clientId: "test", maxBatchSize: 7, clock: time, log });
   runDuringTest(client);
@@ -193,7 +196,75 @@ test.each([
   await expect(allocate({ idempotencyKey: "other" })).rejects.toMatchObject({ outcomeUnknown: false });
 });
 
-test("without a leader, a request times out after 30 seconds", async () => {
+test("a standby serves until there is a leader, and still finishes its requests", async () => {
+  const held = new HeldAllocator();
+  const standby = await openProcessor(async (request, call) => (call.dryRun ? refused(noServer("Contention")) : held.allocate(request, call)), false);
+  const starting = await openProcessor(async () => refused(noServer("UnAllocated")), false);
+  standby.standBy();
+  const allocate = clientOf([starting, standby]);
+  const waiting = allocate({ waitSeconds: 50, idempotencyKey: "key" });
+  const { succeed } = await held.call(0);
+  starting.lead();
+  await eventually(async () => expect(await allocate({}, { dryRun: true })).toMatchObject({ state: "UnAllocated" }));
+  succeed("a");
+  expect(await waiting).toMatchObject({ gameServerName: "a" });
+});
+
+test("a leader that loses its lease cancels its requests, and the keyed ones go to a standby as retries", async () => {
+  const { old, next, leader, standby, allocate } = await openPair();
+  const hint = { id: "call", next: undefined, followsOverload: false };
+  const [plain, keyed] = [allocate(), allocate({ idempotencyKey: "key" }, { hint })];
+  expect((await old.call(1)).caller.hint?.retryMs).toBe(0);
+  standby.standBy();
+  leader.standBy();
+  await expect(plain).rejects.toMatchObject({ outcomeUnknown: true });
+  const retry = await next.call(0);
+  retry.succeed("a");
+  expect(await keyed).toMatchObject({ gameServerName: "a" });
+  expect(retry.caller.hint?.retryMs).toBeGreaterThan(0);
+  expect(old.calls.map(({ signal }) => signal.aborted)).toEqual([true, true]);
+});
+
+/** A TCP proxy that can hold back all traffic. */
+async function openProxy({ port }: ProcessorServer) {
+  const sockets: Socket[] = [];
+  let isSilent = false;
+  const proxy = createServer((client) => {
+    const server = connectTcp(port, "127.0.0.1");
+    for (const [from, to] of [[client, server], [server, client]] as const) {
+      sockets.push(from);
+      from.on("data", (data) => to.write(data)).on("error", () => {}).on("close", () => to.destroy());
+      if (isSilent) from.pause();
+    }
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void proxy.close());
+  const setSilent = (value: boolean) => {
+    isSilent = value;
+    for (const socket of sockets) socket[value ? "pause" : "resume"]();
+  };
+  return { port: (proxy.address() as AddressInfo).port, setSilent };
+}
+
+test("keyed requests leave a silent leader, and the others get its late response", { tags: "slow" }, async () => {
+  const [old, next] = [new HeldAllocator(), new HeldAllocator()];
+  const [leader, standby] = [await openProxy(await openProcessor(old.allocate)), await openProcessor(next.allocate, false)];
+  const allocate = clientOf([standby, leader]);
+  const [plain, keyed] = [allocate(), allocate({ idempotencyKey: "key" })];
+  const first = await old.call(1);
+  standby.standBy();
+  leader.setSilent(true);
+  const second = await next.call(0);
+  leader.setSilent(false);
+  await once(first.signal, "abort");
+  old.calls[0]?.succeed("a");
+  expect(await plain).toMatchObject({ gameServerName: "a" });
+  second.succeed("b");
+  expect(await keyed).toMatchObject({ gameServerName: "b" });
+  expect(next.calls).toHaveLength(1);
+});
+
+test("without a processor, a request times out after 30 seconds", async () => {
   const time = new FakeClock();
   const failure = clientOf([], time)().catch((error: unknown) => error);
   await time.advance(30_000);

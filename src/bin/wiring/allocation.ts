@@ -2,25 +2,20 @@
 import { randomUUID } from "node:crypto";
 import type { Limit } from "#allocation/admit/request-limits.ts";
 import { type Pipeline, type PipelineOptions, pipelineToProcessor } from "#allocation/pipeline.ts";
-import { resolveAll } from "#allocation/processor/find-leader.ts";
+import { resolveAll } from "#allocation/processor/find-processor.ts";
 import { ProcessorClient, type ProcessorClientOptions } from "#allocation/processor/processor-client.ts";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/route/decide-time.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import type { Client } from "#kube/client.ts";
-import { createLeaderElector } from "#kube/runtime/leader-election.ts";
-import type { WriteFence } from "#kube/runtime/write-fence.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { type Config, ConfigError } from "#runtime/config.ts";
 import type { HealthChecks } from "#runtime/health.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { KubernetesSurface } from "./kubernetes-surface.ts";
-import type { PROCESSOR } from "./settings-allocation.ts";
 import { nodeTaints, type TaintSettings } from "./settings-nodes.ts";
 
-interface Context {
+export interface AllocatorContext {
   readonly surface: Pick<KubernetesSurface, "client" | "metrics">;
   readonly gates: FeatureGates;
   readonly isProcessor?: boolean;
@@ -56,7 +51,7 @@ const clusterSettings = (config: EngineSettings) => ({
 
 export function inProcessAllocator(
   config: EngineSettings,
-  { surface: { client, metrics }, ...context }: Context,
+  { surface: { client, metrics }, ...context }: AllocatorContext,
 ): Pipeline {
   return wireAllocator({
     ...context,
@@ -78,7 +73,7 @@ export function inProcessAllocator(
 }
 
 /** Uses the processor when its gate is on and it has an address. */
-export function configuredAllocator(config: EngineSettings & ProcessorSettings, context: Context): Pipeline {
+export function configuredAllocator(config: EngineSettings & ProcessorSettings, context: AllocatorContext): Pipeline {
   const { gates, clock, log } = context;
   if (!gates.ProcessorAllocator || !config.processorGrpcAddress) return inProcessAllocator(config, context);
   const processor = new ProcessorClient({
@@ -103,29 +98,6 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     clock,
     log,
   });
-}
-
-export function processorElector(
-  client: Client,
-  config: Config<typeof PROCESSOR.options>,
-  { fence, clock, log }: Pick<Context, "clock" | "log"> & { readonly fence: WriteFence },
-): Runnable {
-  try {
-    return createLeaderElector(client, {
-      namespace: config.podNamespace,
-      name: "agones-processor-lock",
-      identity: randomUUID(),
-      leaseMs: Math.ceil(config.leaseDuration / 1000) * 1000,
-      renewDeadlineMs: config.renewDeadline,
-      retryMs: config.retryPeriod,
-      fence,
-      clock,
-      log,
-    });
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    throw new ConfigError([`--lease-duration, --renew-deadline and --retry-period conflict: ${error.message}`]);
-  }
 }
 
 export interface ServingLifecycle {

@@ -79,12 +79,12 @@ export const PROCESSOR = {
       help: "the port for allocator and extensions replicas; plaintext and unauthenticated",
     }),
     "http-port": healthPort,
-    "leader-election": boolean({ default: false, help: "serve only while holding the lease" }),
+    "leader-election": boolean({ default: false, help: "elect one replica, which clients prefer to the others" }),
     "lease-duration": duration({
       default: 15_000,
       help: "how long a standby waits before it replaces a silent leader",
     }),
-    "renew-deadline": duration({ default: 10_000, help: "how long the leader serves without renewing its lease" }),
+    "renew-deadline": duration({ default: 10_000, help: "how long a replica leads without renewing its lease" }),
     "retry-period": duration({ default: 2000, help: "the pause between attempts to acquire or renew the lease" }),
     "pull-interval": duration({
       default: 200,

@@ -85,10 +85,17 @@ function stall({ cluster: { allocators, processors, leader, games }, dice, until
   };
 }
 
+/** A processor can also hang, and then continue with requests that another has served meanwhile. */
 function killAllocator({ cluster: { allocators, processors }, dice, until }: Target): Damage {
   const program = dice.pick([...allocators, ...processors]);
-  program.process.kill();
-  return { impairs: ["network"], ...("routes" in program && { until: until + LEASE_MS }) };
+  const { process, link } = program;
+  if ("routes" in program && dice.chance(0.3)) {
+    process.pausedUntil = Math.max(process.pausedUntil, until + dice.between(1000, 10_000));
+    link.stalledUntil = Math.max(link.stalledUntil, process.pausedUntil);
+    return { impairs: ["network"], until: process.pausedUntil };
+  }
+  process.kill();
+  return { impairs: ["network"] };
 }
 
 function changeLeader({ cluster: { leader }, dice, until }: Target): Damage | undefined {

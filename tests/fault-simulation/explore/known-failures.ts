@@ -262,15 +262,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ofCall(endedDuringLookup),
   },
   {
-    name: "the processor takes up to 20 s to serve again after an API outage that outlasts its lease",
-    rules: ["a call fails only because of a fault", "no request is refused while a server is Ready"],
-    features: ["processor"],
-    shows: ofCall(
-      ({ call, since }, _, { facts }) =>
-        ["allocate", "repeat", "replace"].includes(call) && outagesBeforeElection(facts, since).length > 0,
-    ),
-  },
-  {
     name: "getMatch returns the lost server just after its replacement",
     rules: [SPLIT],
     features: ["keys", "replaces"],
