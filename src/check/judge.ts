@@ -35,7 +35,9 @@ const RULES = {
   "one process sees each allocation": (entry, past) =>
     entry.type === "began" &&
     entry.state === "Allocated" &&
-    past.some((other) => other.type === "began" && other.state === entry.state && other.allocation === entry.allocation),
+    past.some(
+      (other) => other.type === "began" && other.state === entry.state && other.allocation === entry.allocation,
+    ),
 } satisfies Record<string, (entry: Entry, past: History) => boolean>;
 
 export type Rule = keyof typeof RULES;

@@ -66,12 +66,19 @@ export const processorFailover: Scenario = {
       await timeline.sleep(timeline.between(3000, 5000));
       // The fault meets the first request on its way.
       timeline.after(timeline.between(0, 30), () => {
-        recoversAt = inject(simulation, leader as Processor, timeline.now + timeline.between(round ? 2000 : 12_000, 22_000));
+        recoversAt = inject(
+          simulation,
+          leader as Processor,
+          timeline.now + timeline.between(round ? 2000 : 12_000, 22_000),
+        );
       });
       timeline.after(ROUND_MS - 5000, () => writers.clear());
       await Promise.all(Array.from({ length: ROUND_MS / INTERVAL_MS }, ask));
       if (`${[...writers]}` !== leader?.process.name)
-        records.violation("requests return to the leader", `${[...writers]} allocated, and ${leader?.process.name} leads`);
+        records.violation(
+          "requests return to the leader",
+          `${[...writers]} allocated, and ${leader?.process.name} leads`,
+        );
     }
   },
 };

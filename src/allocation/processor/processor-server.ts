@@ -67,7 +67,8 @@ export async function openProcessorServer(
     health.register(router);
     router.service(Processor, {
       streamBatches: (incoming) => {
-        if (role === "starting" || role === "closed") throw new ConnectError(`this processor is ${role}`, Code.Unavailable);
+        if (role === "starting" || role === "closed")
+          throw new ConnectError(`this processor is ${role}`, Code.Unavailable);
         const stream = new ClientStream(options, waitsEnd);
         streams.add(stream);
         void stream.serve(incoming).then(() => streams.delete(stream));

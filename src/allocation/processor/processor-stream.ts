@@ -94,7 +94,9 @@ export class ProcessorStream {
     let isDrained = false;
     let failure: unknown;
     try {
-      for await (const { payload } of processor.streamBatches(this.outbox.messages(clientId), { signal: this.closed })) {
+      for await (const { payload } of processor.streamBatches(this.outbox.messages(clientId), {
+        signal: this.closed,
+      })) {
         this.#heardAt = this.#clock.monotonic();
         if (payload.case === "drained") isDrained = true;
         else if (payload.case === "batchResponse") onResponses(payload.value.responses);

@@ -198,7 +198,10 @@ test.each([
 
 test("a standby serves until there is a leader, and still finishes its requests", async () => {
   const held = new HeldAllocator();
-  const standby = await openProcessor(async (request, call) => (call.dryRun ? refused(noServer("Contention")) : held.allocate(request, call)), false);
+  const standby = await openProcessor(
+    async (request, call) => (call.dryRun ? refused(noServer("Contention")) : held.allocate(request, call)),
+    false,
+  );
   const starting = await openProcessor(async () => refused(noServer("UnAllocated")), false);
   standby.standBy();
   const allocate = clientOf([starting, standby]);
@@ -231,9 +234,15 @@ async function openProxy({ port }: ProcessorServer) {
   let isSilent = false;
   const proxy = createServer((client) => {
     const server = connectTcp(port, "127.0.0.1");
-    for (const [from, to] of [[client, server], [server, client]] as const) {
+    for (const [from, to] of [
+      [client, server],
+      [server, client],
+    ] as const) {
       sockets.push(from);
-      from.on("data", (data) => to.write(data)).on("error", () => {}).on("close", () => to.destroy());
+      from
+        .on("data", (data) => to.write(data))
+        .on("error", () => {})
+        .on("close", () => to.destroy());
       if (isSilent) from.pause();
     }
   });
@@ -248,7 +257,10 @@ async function openProxy({ port }: ProcessorServer) {
 
 test("keyed requests leave a silent leader, and the others get its late response", { tags: "slow" }, async () => {
   const [old, next] = [new HeldAllocator(), new HeldAllocator()];
-  const [leader, standby] = [await openProxy(await openProcessor(old.allocate)), await openProcessor(next.allocate, false)];
+  const [leader, standby] = [
+    await openProxy(await openProcessor(old.allocate)),
+    await openProcessor(next.allocate, false),
+  ];
   const allocate = clientOf([standby, leader]);
   const [plain, keyed] = [allocate(), allocate({ idempotencyKey: "key" })];
   const first = await old.call(1);

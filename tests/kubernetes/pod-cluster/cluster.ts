@@ -140,11 +140,11 @@ export class PodCluster {
     return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]));
   }
 
-  /** Sends SIGKILL to a container, by default the first. kubelet restarts it according to the Pod's policy. */
-  killContainer({ spec, status }: Pod, name = spec.containers[0]?.name): void {
+  /** Signals a container, by default the first. After SIGKILL, kubelet restarts it according to the Pod's policy. */
+  killContainer({ spec, status }: Pod, name = spec.containers[0]?.name, signal = "KILL"): void {
     const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
     const id = statuses.find((container) => container.name === name)?.containerID ?? "";
     const machine = workersOf(this.sandbox).find(({ nodeName }) => nodeName === spec.nodeName) ?? this.sandbox;
-    machine.ctr("tasks", "kill", "--signal=KILL", id.replace("containerd://", ""));
+    machine.ctr("tasks", "kill", `--signal=${signal}`, id.replace("containerd://", ""));
   }
 }
