@@ -1,6 +1,5 @@
 /** Parties, and the backends that find them a game. Each call goes to any backend, and each backend has a Node.js client of its own. */
 
-import type { EntryOf } from "../judge/history.ts";
 import {
   type AllocateRequest,
   type Allocation,
@@ -8,6 +7,7 @@ import {
   AllocatorError,
   type MatchName,
 } from "../../../clients/node/src/index.ts";
+import type { EntryOf } from "../judge/history.ts";
 import type { Dice } from "../timeline.ts";
 import {
   AwkwardGame,

@@ -1,6 +1,7 @@
 /** What the games, backends, operators and faults of one run share. */
-import type { Entry, Observation } from "../judge/history.ts";
+
 import type { GamePod } from "../game-pod.ts";
+import type { Entry, Observation } from "../judge/history.ts";
 import type { Simulation } from "../simulation.ts";
 import { type Dice, diceFor, type Timeline } from "../timeline.ts";
 import type { Feature } from "./features.ts";

@@ -1,9 +1,9 @@
 /** One run with the features of a seed: traffic under faults, then time to recover, and then a few more matches. */
 
-import type { Entry, History } from "../judge/history.ts";
-import { judge, storyOf } from "../judge/judge.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
 import { createPolicy } from "../fleets.ts";
+import type { Entry, History } from "../judge/history.ts";
+import { judge, storyOf } from "../judge/judge.ts";
 import { Peer } from "../peers.ts";
 import { runScenario } from "../run.ts";
 import type { Settings } from "../simulation.ts";

@@ -2,8 +2,8 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import type { EntryOf, Part } from "../judge/history.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
+import type { EntryOf, Part } from "../judge/history.ts";
 import { REQUEST_TIMEOUT_MS } from "../network.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";

@@ -1,11 +1,11 @@
 /** A game's SDK. It records each call with its result. */
 import { create, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
-import type { EntryOf } from "../judge/history.ts";
 import { SDK as Beta } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { sdkMethods } from "#sdkserver/sdk-handlers.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import type { GamePod } from "../game-pod.ts";
+import type { EntryOf } from "../judge/history.ts";
 import type { Process } from "../timeline.ts";
 import type { Context } from "./context.ts";
 

@@ -1,7 +1,7 @@
 /** Records what each GameServer holds for its players, whenever that changes. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Settings } from "../judge/history.ts";
 import { versionOf } from "#tests/controller-harness/changes.ts";
+import type { Settings } from "../judge/history.ts";
 import { INITIAL_SCORE } from "../records.ts";
 import { countOf, stateOf } from "../server-oracle.ts";
 import type { Workload } from "../simulation.ts";
