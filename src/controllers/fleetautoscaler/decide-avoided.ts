@@ -62,42 +62,64 @@ export function strandedServers(view: FleetView): readonly GameServer[] {
 
 /**
  * Without safeguards, the Ready servers on a lost node are neither replaced nor allocated. A policy that sees only totals would take
- * them for a buffer, so they count as Allocated, which they would become on Agones.
+ * them for a buffer, so they count as Allocated and full, which they would become on Agones.
  */
 export function withLostServersInUse(view: FleetView): FleetView {
   const { fleet, eligibilityOf } = view;
   if (safeguardsOf(fleet).movesIdleServers) return view;
   const { readyReplicas = 0, allocatedReplicas = 0 } = fleet.status ?? {};
-  const lost = strandedServers(view).filter((server) => eligibilityOf?.(server).rank === "Never");
-  const count = Math.min(readyReplicas, lost.length);
+  const lost = strandedServers(view)
+    .filter((server) => eligibilityOf?.(server).rank === "Never")
+    .slice(0, readyReplicas);
   const status = {
-    ...fleet.status,
-    readyReplicas: readyReplicas - count,
-    allocatedReplicas: allocatedReplicas + count,
+    ...withTotals(fleet, lost, withAllSlotsTaken).status,
+    readyReplicas: readyReplicas - lost.length,
+    allocatedReplicas: allocatedReplicas + lost.length,
   };
   return { ...view, fleet: { ...fleet, status } };
 }
 
 /** For policies that see only totals: the fleet without the free slots of its avoided servers in use. */
 export function withoutAvoidedSlots(view: FleetView): Fleet {
-  const { fleet } = view;
-  const { counters, lists } = fleet.status ?? {};
+  const { counters, lists } = view.fleet.status ?? {};
   const inUse = counters || lists ? avoidedServers(view).filter((server) => !isDeletable(server)) : [];
-  if (inUse.length === 0) return fleet;
-  const reduced = (kind: CapacityKind, totals: typeof counters) =>
+  return withTotals(view.fleet, inUse, withoutFreeSlots);
+}
+
+/** Adjusts the total of each counter and list, once for each of these servers that has it. */
+function withTotals(
+  fleet: Fleet,
+  servers: readonly GameServer[],
+  adjust: (total: AggregatedStatus, fill: Fill, server: GameServer) => AggregatedStatus,
+): Fleet {
+  if (servers.length === 0) return fleet;
+  const adjusted = (kind: CapacityKind): Record<string, AggregatedStatus> =>
     Object.fromEntries(
-      Object.entries(totals ?? {}).map(([key, total]) => [
+      Object.entries(fleet.status?.[`${kind}s`] ?? {}).map(([key, total]) => [
         key,
-        inUse.reduce((left, server) => withoutFreeSlots(left, server, fillOf(kind, server.status, key)), total),
+        servers.reduce((sum, server) => {
+          const fill = fillOf(kind, server.status, key);
+          return fill ? adjust(sum, fill, server) : sum;
+        }, total),
       ]),
     );
-  const status = { ...fleet.status, counters: reduced("counter", counters), lists: reduced("list", lists) };
-  return { ...fleet, status };
+  return { ...fleet, status: { ...fleet.status, counters: adjusted("counter"), lists: adjusted("list") } };
+}
+
+/** The totals may be older than the server, so none rises above the total capacity. */
+function withAllSlotsTaken(total: AggregatedStatus, fill: Fill): AggregatedStatus {
+  const { count = 0n, capacity = 0n, allocatedCount = 0n, allocatedCapacity = 0n } = total;
+  const limited = (slots: bigint): bigint => (slots < capacity ? slots : capacity);
+  return {
+    capacity,
+    count: limited(count + fill.capacity - fill.count),
+    allocatedCount: limited(allocatedCount + fill.capacity),
+    allocatedCapacity: limited(allocatedCapacity + fill.capacity),
+  };
 }
 
 /** The totals may be older than the server, so no capacity falls below its count. */
-function withoutFreeSlots(total: AggregatedStatus, { status }: GameServer, fill: Fill | undefined): AggregatedStatus {
-  if (!fill) return total;
+function withoutFreeSlots(total: AggregatedStatus, fill: Fill, { status }: GameServer): AggregatedStatus {
   const free = fill.capacity - fill.count;
   const less = (capacity = 0n, count = 0n): bigint => (capacity - free > count ? capacity - free : count);
   return {
