@@ -1,26 +1,48 @@
 /**
- * A burst of 40 allocations through the aggregated API, on a one-node cluster with real Pods and sidecars and the chart's two extensions
+ * Allocations from 40 servers through the aggregated API, on a one-node cluster with real Pods and sidecars and the chart's two extensions
  * replicas. Needs what `npm run test:kubernetes` needs.
  *
  * `pod-burst`: the time for each allocation, against 40 PUTs at once of the same GameServers. Both are medians of five bursts.
  * `pod-match-api-server-cpu`: the API server's CPU time for each of 40 matches that are allocated, ended and replaced. It includes the
  * requests of the kubelet, the scheduler and the sidecars.
+ *
+ * With the real Agones (`agones-release.ts`), the two systems run in turn, `--runs` times, and Agones is the baseline of these:
+ *
+ * - `pod-allocation-alone`: the median time of one caller's allocations.
+ * - `pod-allocation-burst`: the time for each of 40 allocations at once. A refused one is repeated.
+ * - `pod-increment`: the time for each success, when 256 callers try 1,500 counter increments. `pod-increments-refused` counts the rest.
  */
 import { join } from "node:path";
-import { run } from "#tests/kubernetes/pod-cluster/commands.ts";
+import { realAgonesVersion } from "#tests/kubernetes/pod-cluster/agones-release.ts";
 import { missingRequirements } from "#tests/kubernetes/pod-cluster/start.ts";
 import { withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts";
-import { type Benchmark, BenchmarkSkipped } from "../figure.ts";
+import { type Benchmark, BenchmarkSkipped, type Figure } from "../figure.ts";
+import type { BurstResult } from "./burst-client.ts";
+import { alternate, runClient } from "./systems.ts";
 
-export const benchmark: Benchmark = async () => {
+export const benchmark: Benchmark = async (report, { runs = 1 }) => {
   const missing = missingRequirements();
   if (missing.length > 0) throw new BenchmarkSkipped(`needs ${missing.join(", ")}`);
   return withTemporaryCluster(async (sandbox) => {
     const client = join(import.meta.dirname, "burst-client.ts");
-    const { allocationMs, putMs, matchCpuMs } = JSON.parse(await run(sandbox.inNetwork([process.execPath, client])));
+    const systems = realAgonesVersion() ? ["stadion", "agones"] : ["stadion"];
+    const of = await alternate(systems, runs, report, (system) =>
+      runClient<BurstResult>(sandbox, [client, system], report),
+    );
+    const compared = (name: string, field: keyof BurstResult, unit: Figure["unit"] = "ms"): Figure => ({
+      name,
+      value: of("stadion", field),
+      unit,
+      against: of("agones", field),
+      target: null,
+    });
     return [
-      { name: "pod-burst", value: allocationMs, unit: "ms", against: putMs, target: 1.25 },
-      { name: "pod-match-api-server-cpu", value: matchCpuMs, unit: "ms", against: 0, target: null },
+      { ...compared("pod-burst", "burstMs"), against: of("stadion", "putMs"), target: 1.25 },
+      compared("pod-match-api-server-cpu", "matchCpuMs"),
+      compared("pod-allocation-alone", "aloneMs"),
+      compared("pod-allocation-burst", "burstMs"),
+      compared("pod-increment", "incrementMs"),
+      compared("pod-increments-refused", "refused", "requests"),
     ];
   });
 };

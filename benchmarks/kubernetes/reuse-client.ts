@@ -7,12 +7,14 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
+import { realAgonesVersion } from "#tests/kubernetes/pod-cluster/agones-release.ts";
 import { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { apiAllocator, send, untilReady } from "#tests/kubernetes/pod-cluster/games.ts";
 import { loadNativeGame, nativeFleet } from "#tests/kubernetes/pod-cluster/native-game.ts";
 import type { Figure } from "../figure.ts";
 import { anonymousMb } from "../sdk-server/process-usage.ts";
+import { installSystem } from "./systems.ts";
 import { type Counts, formatCounts, total } from "./usage.ts";
 
 const SERVERS = 10;
@@ -102,7 +104,12 @@ function measure(name: string, matches: number, maxMatches?: number) {
 async function turnover(): Promise<Figure[]> {
   const replaced = await measure("replaced", 3 * TURNOVER_SERVERS);
   const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, MAX_MATCHES);
+  const agones = realAgonesVersion()
+    ? await installSystem(cluster, "agones").then(() => measure("agones", 3 * TURNOVER_SERVERS))
+    : { ms: 0, cpuMs: 0 };
   return [
+    { name: "replaced-match-time", value: replaced.ms, unit: "ms", against: agones.ms, target: null },
+    { name: "replaced-match-cpu", value: replaced.cpuMs, unit: "ms", against: agones.cpuMs, target: null },
     { name: "reuse-match-time", value: reused.ms, unit: "ms", against: replaced.ms, target: 0.1 },
     { name: "reuse-match-cpu", value: reused.cpuMs, unit: "ms", against: replaced.cpuMs, target: 0.1 },
     { name: "reuse-match-requests", value: reused.requests, unit: "requests", against: 5, target: 1 },
@@ -178,9 +185,10 @@ function autoscaler(): Promise<Figure[]> {
 }
 
 await loadNativeGame(cluster.sandbox);
-await cluster.install("agones.ping.install=false", "agones.allocator.install=false");
+await installSystem(cluster, "stadion");
 void servers.run(new AbortController().signal);
 const figures: Figure[] = [];
-for (const [name, phase] of Object.entries({ turnover, growth, autoscaler }))
+// The last phase can leave Agones installed.
+for (const [name, phase] of Object.entries({ growth, autoscaler, turnover }))
   if (process.argv.includes(name)) figures.push(...(await phase()));
 process.stdout.write(JSON.stringify(figures), () => process.exit(0));

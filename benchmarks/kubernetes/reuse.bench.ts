@@ -4,35 +4,24 @@
  *
  * - `turnover`: 20 servers with `maxMatches: 100`, against the same fleet without `reuse`. `reuse-match-time` is the inverse of the matches
  *   a second, and `reuse-match-cpu` covers every process of the cluster. `reuse-match-requests` counts all API requests but watches and
- *   leases, against a limit of five. All three include the servers' replacement.
+ *   leases, against a limit of five. All three include the servers' replacement. `replaced-match-time` and `replaced-match-cpu` are
+ *   for the fleet without `reuse`. Their baseline is the real Agones, if it is available (`agones-release.ts`).
  * - `growth`: one server hosts 1,000 matches. `reuse-match-writes` counts the writes to it, against a limit of four. The runner's and the
  *   sidecar's anonymous memory at the end is compared with that after 300 matches, and `reuse-runner-resident` with a limit of 4 MB.
  * - `autoscaler`: `reuse-new-pods` against the matches, under a Buffer autoscaler with its defaults and steady demand.
  */
-import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { missingRequirements } from "#tests/kubernetes/pod-cluster/start.ts";
 import { withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { goVersion } from "../../tools/images/runner.ts";
-import { type Benchmark, BenchmarkSkipped, selectPhases } from "../figure.ts";
+import { type Benchmark, BenchmarkSkipped, type Figure, selectPhases } from "../figure.ts";
+import { runClient } from "./systems.ts";
 
 export const benchmark: Benchmark = async (report, options) => {
   const phases = selectPhases(["turnover", "growth", "autoscaler"], options);
   const missing = [...missingRequirements(), ...(onPath("cc") ? [] : ["cc"]), ...(goVersion() ? [] : ["Go"])];
   if (missing.length > 0) throw new BenchmarkSkipped(`needs ${missing.join(", ")}`);
-  return withTemporaryCluster(async (sandbox) => {
-    const [file, ...args] = sandbox.inNetwork([
-      process.execPath,
-      join(import.meta.dirname, "reuse-client.ts"),
-      ...phases,
-    ]);
-    const client = spawn(file, args, { stdio: ["ignore", "pipe", "pipe"] });
-    createInterface(client.stderr).on("line", report);
-    const figures = await text(client.stdout);
-    if (!figures) throw new Error("the client failed");
-    return JSON.parse(figures);
-  });
+  const client = [join(import.meta.dirname, "reuse-client.ts"), ...phases];
+  return withTemporaryCluster((sandbox) => runClient<Figure[]>(sandbox, client, report));
 };

@@ -1,28 +1,29 @@
-/** One run of `sdk-cost`, in the cluster's network: `sdk-cost-client.ts stadion|agones SERVERS`. Prints an `SdkCost`. */
+/** One run of `sdk-cost`, in the cluster's network: `sdk-cost-client.ts node-localhost|sidecar|agones SERVERS`. Prints an `SdkCost`. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { agonesExampleFleet } from "#tests/kubernetes/pod-cluster/agones-example.ts";
-import { installAgones, sharedValues } from "#tests/kubernetes/pod-cluster/agones-release.ts";
 import { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, type Match, send } from "#tests/kubernetes/pod-cluster/games.ts";
-import { daemonPod, NODE_SDK_VALUES } from "#tests/kubernetes/pod-cluster/node-sdk.ts";
+import { daemonPod } from "#tests/kubernetes/pod-cluster/node-sdk.ts";
+import { installSystem } from "../kubernetes/systems.ts";
 import { anonymousMb, processCpuMs } from "./process-usage.ts";
 import { removeFleets, timeToReady } from "./time-to-ready.ts";
 
 export type SdkCost = Readonly<Record<"readyMs" | "startCpuMs" | "matchCpuMs" | "memoryMb", number>>;
 
-const isAgones = process.argv[2] === "agones";
+const system = process.argv[2] ?? "";
+const isShared = system === "node-localhost";
 const servers = Number(process.argv[3]);
 const cluster = await PodCluster.connect();
 const { sandbox } = cluster;
 
 /** The use of the SDK's processes while `games` games run, divided by the size of the fleet. */
 function usage(games: number): { readonly cpuMs: number; readonly mb: number } {
-  const [pattern, count] = isAgones
-    ? ["^[^ ]*/sdk-server( |$)", games]
-    : ["^/forwarder |^node .*/app/node-sdk-server.mjs", games + 1];
+  const [pattern, count] = isShared
+    ? ["^/forwarder |^node .*/app/node-sdk-server.mjs", games + 1]
+    : ["^[^ ]*/sdk-server( |$)|^node .*/app/sdk-", games];
   const pids = count > 0 ? sandbox.exec("pgrep", "--full", pattern).trim().split("\n").map(Number) : [];
   assert.equal(pids.length, count);
   const proc = `/proc/${sandbox.pid}/root/proc`;
@@ -34,12 +35,10 @@ function usage(games: number): { readonly cpuMs: number; readonly mb: number } {
 }
 
 const start = (replicas: number): Promise<number> =>
-  timeToReady(sandbox, agonesExampleFleet("arena", replicas, { sdkServer: isAgones ? "sidecar" : "node-localhost" }));
+  timeToReady(sandbox, agonesExampleFleet("arena", replicas, { sdkServer: isShared ? system : "sidecar" }));
 
-await cluster.reset();
-if (isAgones)
-  await installAgones(cluster, [...sharedValues(1), "--set=agones.ping.install=false,agones.allocator.install=false"]);
-else await cluster.install(NODE_SDK_VALUES).then(() => daemonPod(sandbox));
+await installSystem(cluster, system, ...(isShared ? ["stadion.nodeSdkServer.enabled=true"] : []));
+if (isShared) await daemonPod(sandbox);
 await retry(() => start(1));
 await removeFleets(sandbox);
 

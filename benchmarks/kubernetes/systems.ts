@@ -1,0 +1,48 @@
+/** Runs a benchmark's client on Stadion and on the real Agones (`agones-release.ts`), in one cluster with real Pods. */
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { installAgones, sharedValues } from "#tests/kubernetes/pod-cluster/agones-release.ts";
+import type { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
+import type { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
+import { median } from "../figure.ts";
+
+type Report = (progress: string) => void;
+
+/** Replaces the cluster's installation with Agones if `system` is "agones", and otherwise with Stadion. */
+export async function installSystem(
+  cluster: PodCluster,
+  system: string,
+  ...settings: readonly string[]
+): Promise<void> {
+  const all = ["agones.ping.install=false", "agones.allocator.install=false", ...settings];
+  await cluster.reset();
+  if (system === "agones") await installAgones(cluster, [...sharedValues(1), `--set=${all.join()}`]);
+  else await cluster.install(...all);
+}
+
+/** Runs a script in the cluster's network, and returns the JSON that it prints. */
+export async function runClient<T>(sandbox: Sandbox, command: readonly string[], report: Report): Promise<T> {
+  const [file, ...args] = sandbox.inNetwork([process.execPath, ...command]);
+  const client = spawn(file, args, { stdio: ["ignore", "pipe", "pipe"] });
+  createInterface(client.stderr).on("line", report);
+  const output = await text(client.stdout);
+  if (!output) throw new Error("the client failed");
+  return JSON.parse(output);
+}
+
+/** Measures the systems in turn, `runs` times each. The result gives a field's median, or 0 for a system that did not run. */
+export async function alternate<Field extends string>(
+  systems: readonly string[],
+  runs: number,
+  report: Report,
+  measure: (system: string) => Promise<Readonly<Record<Field, number>>>,
+): Promise<(system: string, field: Field) => number> {
+  const results = new Map(systems.map((system) => [system, [] as Readonly<Record<Field, number>>[]]));
+  for (let run = 0; run < runs; run++)
+    for (const [system, own] of results) {
+      own.push(await measure(system));
+      report(`${system} ${JSON.stringify(own.at(-1))}`);
+    }
+  return (system, field) => median(results.get(system)?.map((result) => result[field]) ?? [0]);
+}
