@@ -165,11 +165,12 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
  * As in Agones, an edit that removes all or part of the strategy is invalid. A manifest without one must work, but a webhook is not
  * told the request's verb or patch type. A manifest that replaces the Fleet has no status. A tool that applies one names its field
  * manager, or at least records the manifest. A script that copies in a manifest's spec also changes other fields.
+ * `kubectl patch` names a field manager too, and scripts use it to restore the default strategy.
  */
 function updateGetsDefaults(fleet: Fleet, { options, oldObject }: Partial<AdmissionRequest> = {}): boolean {
   if (!fleet.status) return true;
   if (fleet.spec.strategy) return false;
-  if (options?.fieldManager) return options.fieldManager !== "kubectl-patch";
+  if (options?.fieldManager) return true;
   const old: Partial<Fleet> = oldObject ?? {};
   const rest = ({ spec }: Partial<Fleet>): object => ({ ...spec, strategy: null, replicas: null });
   return lastApplied(fleet) !== lastApplied(old) || !semanticEqual(rest(fleet), rest(old));

@@ -158,7 +158,7 @@ describe("defaulting", () => {
     ["helm", "old", strategy],
     ["kubectl", "old", strategy],
     [undefined, "new", strategy],
-    ["kubectl-patch", "old", null],
+    ["kubectl-patch", "old", strategy],
     [undefined, "old", null],
   ])(
     "a strategy that the manager %s removes, with the %s manifest, becomes %j",

@@ -34,7 +34,7 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   const fields = STADION_FIELDS[resource.resource];
   if (!old || !fields) return { object, warnings: [] };
   // The Pod was built for `launch`, so a write that could be typed never removes it.
-  const mayBeTyped = !KUBECTL_PATCHES.has(options?.fieldManager ?? "");
+  const mayBeTyped = !PATCH_MANAGERS.has(options?.fieldManager ?? "");
   const dropsLaunch = mayBeTyped && hasAny(old, [["spec", "launch"]]) && !hasAny(object, fields);
   if (!dropsLaunch && !isJsonObject(object.status)) return { object, warnings: [] };
   if (hasAny(object, fields)) return { object: hasAny(old, fields) ? object : withoutNullStatus(object), warnings: [] };
@@ -55,8 +55,8 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   };
 }
 
-/** The field managers of `kubectl apply`, `patch` and `edit`, which send only what their user has changed. */
-const KUBECTL_PATCHES = new Set(["kubectl", "kubectl-client-side-apply", "kubectl-patch", "kubectl-edit"]);
+/** The field managers of `kubectl apply`, `patch` and `edit`, and of Stadion's `apply`, which send only what their user has changed. */
+const PATCH_MANAGERS = new Set(["kubectl", "kubectl-client-side-apply", "kubectl-patch", "kubectl-edit", "stadion"]);
 
 /** A running server can lose these and keep its match. A `lifetime` that is kept by mistake would end the match. */
 const SAFE_TO_REMOVE = new Set(["spec.lifetime", "spec.reuse"]);

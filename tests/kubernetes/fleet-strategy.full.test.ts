@@ -1,4 +1,4 @@
-/** Every tool can deploy a Fleet without a strategy, although a patch that removes the strategy is refused, as in Agones. */
+/** Every tool can deploy a Fleet without a strategy, although a program's patch that removes the strategy is refused, as in Agones. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -64,9 +64,17 @@ test.each([
   }
 });
 
-test("kubectl patch cannot remove the strategy", async () => {
+test.each([
+  ["json", REMOVAL],
+  ["merge", { spec: { strategy: null, replicas: 3 } }],
+])("kubectl patch --type=%s removes the strategy, and the Fleet gets the default", async (type, patch) => {
+  const { name } = await deployed("kubectl apply", { type: "Recreate" });
+  const patched = await sh(`kubectl patch fleet ${name} -o json --type=${type} -p ${JSON.stringify(patch)}`);
+  expect(JSON.parse(patched).spec).toMatchObject({ replicas: 3, strategy: DEFAULT });
+});
+
+test("that patch is refused without a field manager, as Agones' clientset sends it", async () => {
   const { name } = await deployed("kubectl apply");
-  await expect(sh(`kubectl patch fleet ${name} --type=json -p ${JSON.stringify(REMOVAL)}`)).rejects.toThrow(
-    'supported values: "RollingUpdate", "Recreate"',
-  );
+  const patch = `kubectl patch fleet ${name} --field-manager= --type=json -p ${JSON.stringify(REMOVAL)}`;
+  await expect(sh(patch)).rejects.toThrow('supported values: "RollingUpdate", "Recreate"');
 });

@@ -1,8 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { testApply } from "#tests/cli-harness/apply-cases.ts";
-import { fleetManifest, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 
 testApply(async () => {
   const { run } = await openCommandLine();
@@ -35,4 +36,17 @@ test("the limit of a canary's steps is reported before the errors in them", asyn
   writeFileSync(file, JSON.stringify({ ...fleet, spec: { ...spec, strategy } }));
   const [first] = (await run(["apply", "-f", file])).err.split("\n");
   expect(first).toContain("spec.strategy.canary.steps: Too many: 5000: must have at most 20 items");
+});
+
+test("removes a GameServer's launch only if the last manifest had it", async () => {
+  const { run, client, dataDir } = await openCommandLine();
+  const launched = (name: string) => ({ ...gameServer(name), spec: { ...gameServer(name).spec, launch: {} } });
+  const apply = async (manifest: object) => {
+    writeFileSync(join(dataDir, "server.json"), JSON.stringify(manifest));
+    return JSON.parse((await run(`apply -f ${dataDir}/server.json -o json`)).out).spec;
+  };
+  expect(await apply(launched("applied"))).toHaveProperty("launch");
+  expect(await apply(gameServer("applied"))).not.toHaveProperty("launch");
+  await client.create(GAMESERVERS, launched("created"));
+  expect(await apply(gameServer("created"))).toHaveProperty("launch");
 });

@@ -197,7 +197,7 @@ export function testTypedUpdates(target: Target): void {
     expect((await write(requests, await requests.create())).spec).toMatchObject(standalone);
   });
 
-  test.each(["kubectl", "kubectl-patch", "kubectl-edit", "kubectl-client-side-apply"])(
+  test.each(["kubectl", "kubectl-patch", "kubectl-edit", "kubectl-client-side-apply", "stadion"])(
     "a server loses launch, with its other Stadion fields, through %s",
     async (manager) => {
       const { create, put, patch } = requestsFor(target, server);
