@@ -26,6 +26,8 @@ const (
 	maxPollSeconds = 60
 	// For how many checks in all a program that follows the game, such as an upload, does not use up the grace period.
 	workChecks = 600
+	// Such work is reported after this many checks, so that a brief cleanup causes no event.
+	reportChecks = 5
 )
 
 // watch reports the port until the SDK server accepts it, and then follows the process and not its socket, which a game may
@@ -81,6 +83,7 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 	follows := func(p *process) bool {
 		return isWorking(p) && !p.isIdle() && (p.startTime >= aliveAt || find(loggers, p.pid) != nil)
 	}
+	reportExit := func() string { return postOnce(fmt.Sprintf("run=%d&gameExited", game.number)) }
 	// A launcher's own work counts only during a match. An idle server without a game must not stay Ready.
 	wasIdle := false
 	launcherWorks := func(all []*process) bool {
@@ -88,7 +91,7 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 		if wasIdle || len(left) == 0 || left[len(left)-1].isRelay() || !isWorking(left[len(left)-1]) {
 			return false
 		}
-		order := postOnce(fmt.Sprintf("run=%d&gameExited", game.number))
+		order := reportExit()
 		wasIdle = order != "hold" && order != "wait"
 		return order == "hold"
 	}
@@ -118,6 +121,9 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 			missing, idle, worked, wasIdle = 0, 0, 0, false
 		} else if worked < workChecks && (slices.ContainsFunc(all, follows) || launcherWorks(all)) {
 			idle, worked = 0, worked+1
+			if worked%reportChecks == 0 {
+				reportExit()
+			}
 		} else if slices.ContainsFunc(all, isWorking) {
 			idle = 0
 		} else if slices.ContainsFunc(all, (*process).mayPrompt) {

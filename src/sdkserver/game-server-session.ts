@@ -256,6 +256,7 @@ export class GameServerSession {
 
   /** Notes that the game is being shown this version, and returns it. */
   show(gameServer: GameServer): GameServer {
+    this.#options.onShown?.();
     if (gameServer.status?.state === "Allocated") this.#initial.end();
     return gameServer;
   }

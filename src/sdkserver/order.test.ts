@@ -8,6 +8,7 @@ import { endedBy } from "#api/endings/end-reason.ts";
 import { SDK as BetaSDK } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { sdkMethods } from "./sdk-handlers.ts";
 import { ReusingServer } from "./testing/runs-fixture.ts";
 
@@ -350,5 +351,82 @@ describe("a launched game", () => {
     await game.ready();
     expect(await game.call("getGameServer")).toMatchObject({ status: { state: "Ready" } });
     expect(game.stored.status?.state).toBe("RequestReady");
+  });
+});
+
+describe("the warning about late initial values", () => {
+  const open = (): Game => new Game({ launch: { when: "Allocated" } });
+  const KEYS = [`label "${OPEN}"`, `annotation "${OPEN}"`, 'counter "score"', 'list "players"'];
+
+  async function inTestRun(): Promise<Game> {
+    const game = open();
+    game.api.write({ metadata: { annotations: { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" } } });
+    await game.report({});
+    return game;
+  }
+
+  /** The keys that each warning names. */
+  async function warnings(game: Game): Promise<unknown[]> {
+    await game.pass(2000);
+    const events = game.recorder.events.filter(({ reason }) => reason === "LateInitialValue");
+    return events.map(({ message }) => message.match(/\w+ "[^"]+"/g));
+  }
+
+  test.each([
+    ["ready", {}, true],
+    ["allocate", {}, true],
+    ["getGameServer", {}, true],
+    ["watchGameServer", {}, true],
+    ["getList", { name: "players" }, true],
+    ["getCounter", { name: "score" }, true],
+    ["setAnnotation", { key: "loaded", value: "true" }, true],
+    ["setAnnotation", { key: "loaded", value: "false" }, false],
+    ["setLabel", { key: "build", value: "7" }, false],
+  ] as const)("predicts a match in which they follow %s %j (erased: %s)", async (call, request, isErased) => {
+    const [tested, played] = [await inTestRun(), open()];
+    await played.launch();
+    for (const game of [tested, played]) {
+      await game.call(call, request);
+      await game.reset();
+      await game.pass(2000);
+      await game.reset();
+    }
+    expect(await played.values()).toEqual(isErased ? FREE : TAKEN);
+    expect([await warnings(tested), await warnings(played)]).toEqual([isErased ? [KEYS] : [], []]);
+  });
+
+  test("ignores capacities, relative changes, and a reset as the game stops", async () => {
+    const game = await inTestRun();
+    await game.ready();
+    await game.count({ countDiff: 1n, capacity: 9n });
+    await game.list({ capacity: 9n });
+    await game.call("addListValue", { name: "players", value: "bot" });
+    game.api.create(endedBy(game.stored, "Shutdown", "TestPassed"));
+    await game.reset();
+    expect(await warnings(game)).toEqual([]);
+  });
+
+  test("survives a restart after Ready(), and many labels hide no other key", async () => {
+    const game = await inTestRun();
+    await game.ready();
+    game.crash();
+    for (let key = 0; key < 50; key++) await game.call("setLabel", { key: `${key}`, value: "true" });
+    await game.count({ count: 0n });
+    const [keys] = (await warnings(game)) as [string[]];
+    expect([keys.length < 10, keys.at(-1)]).toEqual([true, 'counter "score"']);
+  });
+
+  test("gives the restart test's process its own time", async () => {
+    const game = await inTestRun();
+    await game.ready();
+    game.api.create(transition(game.stored, { type: "TestRestart", seconds: 10, now: game.clock.now() }));
+    await game.reset();
+    await game.report({ run: 0 });
+    await game.report({ run: 0, exitCode: 0 });
+    expect(await game.report({})).toMatchObject({ run: 0 });
+    await game.reset();
+    await game.ready();
+    await game.pass(2000);
+    expect(game.recorder.events.filter(({ type }) => type === "Warning")).toEqual([]);
   });
 });

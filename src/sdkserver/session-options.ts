@@ -36,6 +36,8 @@ export interface SessionOptions {
   readonly isNewProcess?: boolean;
   /** Called for each state that the game requests. */
   readonly onAsked?: (state: StateChange["state"]) => void;
+  /** Called whenever the game is shown its GameServer, a counter or a list. */
+  readonly onShown?: () => void;
   /** Absent in local mode, whose watch never lags. */
   readonly lookAhead?: LookAhead;
 }

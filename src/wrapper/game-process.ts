@@ -151,6 +151,8 @@ export class GameProcess {
     if (this.#options.stopTarget === "Command") return;
     const options = {
       isInMatch: () => this.#sdk.isAllocated(signal),
+      // Without the flag, the port is only a guess, and its listener may not be the game.
+      onGameExited: this.#options.readyOnPort ? () => this.#sdk.reportGameExit(signal) : undefined,
       tree: this.#game,
       port,
       graceMs: ASSUMED_GRACE_MS,

@@ -65,6 +65,15 @@ export class SdkReporter {
       .catch(() => {});
   }
 
+  /** Does the same for a game that has exited during a match. A test run must not be reported as run 1. */
+  reportGameExit(signal: AbortSignal): void {
+    this.isAllocated(signal)
+      .then((isAllocated) =>
+        isAllocated ? this.#send("POST", "/stadion/runner?run=1&gameExited", signal).then(text) : undefined,
+      )
+      .catch(() => {});
+  }
+
   /** Adds a line to the log of Stadion's SDK server. Others refuse the call. */
   reportStopStep(line: string): void {
     const path = `/stadion/runner?run=1&${new URLSearchParams({ stopStep: line })}`;

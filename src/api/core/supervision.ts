@@ -115,3 +115,10 @@ export const STOP_WARNINGS = {
   [BOTH_SIGNALLED]: `Both a script's trap and its game got the stop signal. That is harmless unless the trap also signals the game. To signal the game once and run the trap afterwards, choose the stop target Game. Command needs the game in the background (& and wait). ${WHERE_TO_SET}`,
   [TEST_RUN_KILLED]: `The test run did not stop in time, and needed SIGKILL. A slow save can cause this, because a test run may get less time than a match. ${STOP_TARGET_ADVICE}`,
 } as const;
+
+/** The reasons of a GameServer's Warning events about a game that can spoil its match. */
+export const LATE_INITIAL_VALUE = "LateInitialValue";
+export const GAME_EXITED = "GameExited";
+
+/** The message of an `SDKChangeDropped` event. The CLI finds the event by this text, which earlier SDK servers use too. */
+export const REPEATED_READY = "Ready() does not end a launched game's match. To end it, call Shutdown() or exit.";

@@ -19,6 +19,8 @@ export interface ListChange extends ValuesChange {
   readonly expire?: readonly string[];
   /** It comes from `UpdateList`, which removes values without naming them. */
   readonly isUpdate?: boolean;
+  /** That call has set only the capacity. */
+  readonly isResize?: boolean;
   /** In a merged change, the serial of the last call that added a value, or 0. */
   readonly addedAt?: number;
 }
@@ -147,6 +149,7 @@ export function decideList(
       type: "list",
       key: list.name,
       isUpdate: true,
+      ...(!masked.has("values") && { isResize: true }),
       ...values,
       ...cancellation(gameServer, list.name, values.remove),
       ...(capacity !== undefined && capacity !== present.capacity && { capacity }),

@@ -13,7 +13,7 @@ import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
 import { isLaunching, launchesOnAllocation, restartTestMs } from "#rules/gameserver/launch.ts";
 import { runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
-import { isLoaded, readMatch } from "#rules/match/read.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Change } from "../writes/decide-types.ts";
 import { decideLaunch, isListening, TEST_RUN } from "./decide-launch.ts";
 import { decideTestCall, decideTestExit, decideTestRunning, isTestPhase } from "./decide-test-run.ts";
@@ -161,12 +161,7 @@ export function decideCall(state: RunState, change: Change, server: GameServer |
   if (isTestPhase(state)) return decideTestCall(state, change, server, now);
   if (asked !== "RequestReady" || (server && server.status?.state !== "Allocated")) return { state, change };
   // Mark the match as loaded instead of ending it, because some games repeat `Ready()` while they wait for players.
-  const isRepeat = server && isLoaded(server.metadata.annotations) && !server.spec.launch?.readyOnPort;
-  return {
-    state,
-    change: { type: "annotation", key: LOADED_ANNOTATION, value: "true" },
-    ...(isRepeat && { warning: "Ready() does not end a launched game's match. To end it, call Shutdown() or exit." }),
-  };
+  return { state, change: { type: "annotation", key: LOADED_ANNOTATION, value: "true" } };
 }
 
 /** True if health checks apply now, so that a missed ping counts against the game. */

@@ -52,7 +52,7 @@ export type RunState = Readonly<
   | { phase: "Broken" }
   /** A test run is in progress. It called `Ready()` at `readyAt`, and will be stopped at `endsAt`. */
   | { phase: "Testing"; startedAt?: number; readyAt?: number; endsAt?: number }
-  /** The test run was told to stop, or is afterTestQuit. `failed` means that it crashed or quit too soon. */
+  /** The test run was told to stop, or is quitting. `failed` means that it crashed or quit too soon. */
   | { phase: "StoppingTest"; failed: boolean }
   /** The test run has exited, and its connections are being closed. */
   | { phase: "Tested" }
@@ -133,6 +133,4 @@ export interface CallDecision {
   readonly change?: Change;
   /** Fails the call with this message. */
   readonly refusal?: string;
-  /** The message of a Warning event to record on the server. */
-  readonly warning?: string;
 }

@@ -7,14 +7,7 @@
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { failedStop } from "#api/core/container-exit.ts";
-import {
-  BOTH_SIGNALLED,
-  type RunOrder,
-  type RunReport,
-  STOP_WARNINGS,
-  TEST_RUN_KILLED,
-} from "#api/core/supervision.ts";
+import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -42,6 +35,7 @@ import {
 } from "./decide-run.ts";
 import type { RunEffect, RunEvent, RunFacts, RunState } from "./decide-types.ts";
 import { RunView } from "./run-view.ts";
+import { RunWarnings } from "./run-warnings.ts";
 
 export interface RunsOptions extends SessionOptions {
   /** Closes every connection of the last run, so that none of its calls arrives late, and serves the new session on the same ports. */
@@ -68,8 +62,7 @@ export class GameRuns {
   #preparing: Promise<void> | undefined;
   #isStopped = false;
   #stopSteps = 0;
-  /** The reasons of the Warning events that have been recorded. */
-  readonly #warned = new Set<string>();
+  readonly #warnings: RunWarnings;
   /**
    * True if preparing a run closed another container's health stream, which Agones' SDKs do not reopen. Undefined until
    * a run with pings has ended.
@@ -90,6 +83,7 @@ export class GameRuns {
       lastSerial: () => this.#session.lastSerial,
       signal: this.#closed.signal,
     });
+    this.#warnings = new RunWarnings(options, () => this.#stored.current);
     let last: GameServer | undefined;
     this.#stored.subscribe((server) => {
       this.#logBoundary(server && boundaryBetween(last, server));
@@ -123,6 +117,7 @@ export class GameRuns {
     this.#isStopped = true;
     await this.#preparing;
     this.#cancelHealthTimers();
+    this.#warnings.endRun();
     await this.#session.stop(budgetMs);
     this.#closed.abort();
   }
@@ -139,19 +134,13 @@ export class GameRuns {
     if (report.mayRestart) return mayRestart(this.#stored.current, report.run) ? "hold" : "exit";
     if (this.#state.phase === "Preparing" || this.#isStopped) return "wait";
     if (report.bothSignalled) {
-      this.#warnOnce(await this.#session.read(signal), BOTH_SIGNALLED, STOP_WARNINGS[BOTH_SIGNALLED]);
+      this.#warnings.onReport(report, this.#state, await this.#session.read(signal));
       return "hold";
     }
     this.#enter(withReportedRun(this.#state, report.run));
     const view = this.#view;
     const server = await this.#session.read(signal);
-    if (report.loopback?.length) this.#warnOfLoopback(server, report.loopback);
-    if (
-      this.#state.phase === "StoppingTest" &&
-      !this.#state.failed &&
-      failedStop({ exitCode: report.exitCode ?? 0 }) === "Killed"
-    )
-      this.#warnOnce(server, TEST_RUN_KILLED, STOP_WARNINGS[TEST_RUN_KILLED]);
+    this.#warnings.onReport(report, this.#state, server);
     return this.#handle(eventOf(report), view, signal);
   }
 
@@ -237,18 +226,6 @@ export class GameRuns {
     }
   }
 
-  /** Warns that the game listens only on loopback. It is not an error, because a proxy in the Pod may forward to it. */
-  #warnOfLoopback(server: GameServer, ports: readonly string[]): void {
-    const message = `The game listens on ${ports.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`;
-    this.#warnOnce(server, "LoopbackOnly", message);
-  }
-
-  #warnOnce(server: GameServer, reason: string, message: string): void {
-    if (this.#warned.has(reason)) return;
-    this.#warned.add(reason);
-    this.#options.recorder.event(server, "Warning", reason, message);
-  }
-
   #checksHealth(hasPinged: boolean): boolean {
     return !this.#stored.current || checksHealth(this.#state, this.#facts, hasPinged);
   }
@@ -300,6 +277,7 @@ export class GameRuns {
     if (this.#session.hasPinged) this.#hasClosedOtherPinger = await this.#hasOtherPinger();
     const launched = this.#launched;
     const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched, initial: launched && [] };
+    this.#warnings.endRun();
     this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#openSession(next, false);
     this.#session.start();
@@ -358,12 +336,13 @@ export class GameRuns {
       recorder: { event },
       translate: (asked) => {
         const server = this.#stored.current;
-        const { state, change, refusal, warning } = decideCall(this.#state, asked, server, clock.monotonic());
+        const { state, change, refusal } = decideCall(this.#state, asked, server, clock.monotonic());
         if (refusal) throw new RpcError("FailedPrecondition", refusal);
-        if (server && warning) this.#warnOnce(server, "SDKChangeDropped", warning);
+        if (server && !view.isOver) this.#warnings.onCall(asked, this.#state, server);
         this.#enter(state);
         return change;
       },
+      onShown: () => view.isOver || this.#warnings.onRead(),
       pausesHealth: (hasPinged) => !this.#checksHealth(hasPinged),
       resumed,
       isNewProcess: !resumed && (kept.run ?? 1) > 1,

@@ -129,6 +129,32 @@ test("a launched game is warned once that a later Ready() does not end its match
   expect(counts).toEqual([0, 1, 1]);
 });
 
+test("a test run gets that warning too, and goes on", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "600", [TEST_SERVER_ANNOTATION]: "true" });
+  await orderFor(server);
+  for (const count of [0, 1, 1]) {
+    await server.ready();
+    expect(server.recorder.events.filter(({ reason }) => reason === "SDKChangeDropped")).toHaveLength(count);
+  }
+  expect(await server.report({ run: 0 })).toBe("hold");
+});
+
+test("a game that exits below its launcher causes one event in each match, and none after the match", async () => {
+  const server = await launched();
+  for (const run of [1, 2, 3]) {
+    await server.ready();
+    if (run < 3) for (const _ of [1, 2]) expect(await server.report({ run, gameExited: true })).toBe("hold");
+    server.endMatch();
+    expect(await server.report({ run, gameExited: true })).toBe("stop");
+    await server.report({ run, exitCode: 0 });
+    await orderFor(server);
+    server.allocate();
+    await orderFor(server);
+  }
+  const exits = server.recorder.events.filter(({ reason }) => reason === "GameExited");
+  expect(exits.map(({ message }) => /run \d/.exec(message)?.[0])).toEqual(["run 1", "run 2"]);
+});
+
 test("a match stays launched while its game loads the next map, and the next match loads again", async () => {
   const server = await launched();
   await server.ready();

@@ -69,10 +69,10 @@ function orderText(order: RunOrder): string {
 }
 
 /**
- * Creates a handler that accepts only the wrapper's reports on a stop. It serves a local cluster, where the node
+ * Creates a handler that accepts only the wrapper's reports. It serves a local cluster, where the node
  * agent makes all other reports.
  */
 export const wrapperRoute =
   (runs: Pick<GameRuns, "report">): Page =>
   (request, response) =>
-    /&(?:bothSignalled$|stopStep=)/.test(request.url ?? "") && runnerRoute(runs)(request, response);
+    /&(?:bothSignalled$|stopStep=)|\?run=1&gameExited$/.test(request.url ?? "") && runnerRoute(runs)(request, response);

@@ -67,7 +67,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
       .handler()?.({ run, ...report }, exited.signal)
       .catch(() => undefined)) ?? "wait";
   live.setContact?.({
-    isInMatch: () => tell({ gameExited: true }).then((order) => (order === "wait" ? undefined : order === "hold")),
+    reportGameExit: () => tell({ gameExited: true }).then((order) => (order === "wait" ? undefined : order === "hold")),
     onBothSignalled: () => void tell({ bothSignalled: true }),
   });
   // Many games take a second signal as an order to quit without saving.

@@ -180,7 +180,8 @@ export class RunProcess implements HostProcess {
       tree: this.#tree,
       clock: this.#clock,
       signal,
-      isInMatch: async () => this.#contact?.isInMatch(),
+      isInMatch: async () => this.#contact?.reportGameExit(),
+      onGameExited: () => void this.#contact?.reportGameExit(),
       write: (text) => this.#write(text),
     }).then(
       () => {

@@ -45,8 +45,8 @@ export interface ProcessEnd {
 
 /** What a run asks and tells its SDK server. */
 export interface RunContact {
-  /** Undefined if the SDK server cannot tell now. */
-  isInMatch(): Promise<boolean | undefined>;
+  /** Resolves with whether the server is Allocated, or undefined if the SDK server cannot tell now. */
+  reportGameExit(): Promise<boolean | undefined>;
   onBothSignalled(): void;
 }
 

@@ -1,0 +1,92 @@
+/** Records the Warning events about a game's runs. None of them affects a call, an order or a release. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { failedStop } from "#api/core/container-exit.ts";
+import {
+  BOTH_SIGNALLED,
+  GAME_EXITED,
+  LATE_INITIAL_VALUE,
+  REPEATED_READY,
+  type RunReport,
+  STOP_WARNINGS,
+  TEST_RUN_KILLED,
+} from "#api/core/supervision.ts";
+import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { isInMatch, isLoaded } from "#rules/match/read.ts";
+import type { SessionOptions } from "../session-options.ts";
+import type { Change } from "../writes/decide-types.ts";
+import type { RunState } from "./decide-types.ts";
+import { LateValues } from "./late-values.ts";
+
+export class RunWarnings {
+  readonly #record: (reason: string, message: string) => void;
+  readonly #late: LateValues;
+  /** The reasons that have been recorded. */
+  readonly #warned = new Set<string>();
+
+  /** `current` returns the object that gets the events. */
+  constructor({ clock, recorder }: Pick<SessionOptions, "clock" | "recorder">, current: () => GameServer | undefined) {
+    this.#record = (reason, message) => {
+      const server = current();
+      if (server) recorder.event(server, "Warning", reason, message);
+    };
+    this.#late = new LateValues(clock, (message) => this.#record(LATE_INITIAL_VALUE, message));
+  }
+
+  /** Takes a runner's report. `server` is the version that its run sees. */
+  onReport(
+    { bothSignalled, loopback, gameExited, exitCode = 0 }: RunReport,
+    state: RunState,
+    server: GameServer,
+  ): void {
+    if (bothSignalled) this.#warnOnce(BOTH_SIGNALLED, STOP_WARNINGS[BOTH_SIGNALLED]);
+    // This is not an error, because a proxy in the Pod may forward to the game.
+    if (loopback?.length)
+      this.#warnOnce(
+        "LoopbackOnly",
+        `The game listens on ${loopback.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`,
+      );
+    if (gameExited && isInMatch(server))
+      this.#warnOnce(
+        GAME_EXITED,
+        `The game exited${server.spec.reuse ? ` in run ${runOf(server)}` : ""}, but its launcher kept running, which can keep the server Allocated for over ten minutes. Unless the launcher has work to finish, such as an upload, make it exit with its game.`,
+      );
+    if (state.phase === "StoppingTest" && !state.failed && failedStop({ exitCode }) === "Killed")
+      this.#warnOnce(TEST_RUN_KILLED, STOP_WARNINGS[TEST_RUN_KILLED]);
+  }
+
+  /** Takes an SDK call of a run that is not over, with the state before that call. */
+  onCall(change: Change, state: RunState, server: GameServer): void {
+    // A game may reset its values as it stops.
+    if (!launchesOnAllocation(server.spec) || hasEnded(server)) return;
+    const hasLoaded =
+      state.phase === "Testing"
+        ? state.readyAt !== undefined || !isBeforeReadyCall(server)
+        : isInMatch(server) && isLoaded(server.metadata.annotations);
+    const isReady = change.type === "state" && change.state === "RequestReady";
+    if (isReady && hasLoaded && !server.spec.launch?.readyOnPort) this.#warnOnce("SDKChangeDropped", REPEATED_READY);
+    if (state.phase !== "Testing") return;
+    // A restarted SDK server may not have seen the call of `Ready()`.
+    if (hasLoaded) this.#late.markLate();
+    this.#late.observe(change);
+  }
+
+  /** Notes that a container has read the GameServer. */
+  onRead(): void {
+    this.#late.markLate();
+  }
+
+  /** Lets the next match get its own warnings, because a reused server outlives its events. */
+  endRun(): void {
+    this.#late.endRun();
+    this.#warned.delete(GAME_EXITED);
+    this.#warned.delete("SDKChangeDropped");
+  }
+
+  #warnOnce(reason: string, message: string): void {
+    if (this.#warned.has(reason)) return;
+    this.#warned.add(reason);
+    this.#record(reason, message);
+  }
+}
