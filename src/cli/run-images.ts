@@ -1,6 +1,6 @@
 /** Image mappings created by `stadion run`, one per command and build that a fleet has run. They are deleted with the fleet. */
 import { createHash } from "node:crypto";
-import { sep } from "node:path";
+import { basename, sep } from "node:path";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isBeingDeleted, isDevelopment } from "#api/agones/gameserver/predicates.ts";
@@ -66,19 +66,31 @@ export async function chooseRunImage(
 }
 
 /**
- * True if a shared program, such as `node` or `npm`, now runs other scripts. Without scripts, the folders are compared.
- * `program` is an absolute path.
+ * Says what a fleet ran until now, unless its game is in the same place. The same names in another folder can be a new
+ * release or another game, so they get a note instead of a warning. `program` is the new command's.
  */
-export function mayBeAnotherGame(previous: ImageCommand, next: FolderMapping, program: string): boolean {
-  const isShared =
-    interpreterName(program) || (previous.command.includes(program) && !program.startsWith(previous.cwd + sep));
-  const scriptsOf = (mapping: ImageCommand): string[] =>
-    Object.keys(recordedBuild(mapping)).filter((path) => path !== program && !interpreterName(path));
-  if (!isShared) return false;
-  const [before, now] = [new Set(scriptsOf(previous)), new Set(scriptsOf(next))];
-  if (before.size === 0 || now.size === 0) return sourceFolder(previous) !== sourceFolder(next);
-  return !before.isSubsetOf(now) && !now.isSubsetOf(before);
+export function describeReplacedGame(
+  fleet: string,
+  previous: ImageCommand,
+  next: FolderMapping,
+  program: string,
+): string | undefined {
+  // A program such as `node` or `npm` says nothing about the game.
+  const isShared = previous.command.includes(program) && !program.startsWith(previous.cwd + sep);
+  const filesOf = (mapping: ImageCommand): string[] =>
+    Object.keys(recordedBuild(mapping)).filter((path) => !(isShared && path === program) && !interpreterName(path));
+  const [before, now, folder] = [filesOf(previous), filesOf(next), sourceFolder(previous)];
+  const hasFiles = before.length > 0 && now.length > 0;
+  if (hasFiles ? containsOther(before, now) : folder === sourceFolder(next)) return undefined;
+  const namesOf = (paths: readonly string[]): string[] => paths.map((path) => basename(path));
+  const label = containsOther(namesOf(before), namesOf(now)) ? "Note" : "Warning";
+  const game = hasFiles ? before.join(", ") : `the game in ${folder}`;
+  return `${label}: this replaces ${game}, which fleet ${fleet} ran until now. If that is another game, run each with its own --name.`;
 }
+
+/** True if either list has all the entries of the other. */
+const containsOther = (a: readonly string[], b: readonly string[]): boolean =>
+  a.every((each) => b.includes(each)) || b.every((each) => a.includes(each));
 
 /** For a mapping that has no build: the servers run today's files, except those that changed after the oldest was created. */
 async function inferBuild(client: Client, { metadata }: Fleet, today: Build): Promise<Build> {

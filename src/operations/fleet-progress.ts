@@ -61,6 +61,8 @@ export interface WaitOptions extends FleetTarget {
   readonly timeoutMs: number;
   /** Also fail, with `StartsFailError`, once the servers have failed four starts in a row. */
   readonly failFast?: boolean;
+  /** Selects the Warning events that the caller prints itself. */
+  readonly skipsEvent?: (event: Event) => boolean;
   /** Replaces the advice about a game that runs but has not called Ready. */
   readonly explainSilence?: (server: GameServer) => Promise<string>;
 }
@@ -344,7 +346,9 @@ class Subjects {
     const printed = events.items.filter(
       (event) => subjects.has(event.involvedObject.name ?? "") && timesOf(event).some((time) => this.#isSince(time)),
     );
-    const texts = printed.flatMap(({ message }) => (message ? [message] : []));
+    const texts = printed.flatMap((event) =>
+      event.message && !this.#options.skipsEvent?.(event) ? [event.message] : [],
+    );
     const byCore = new Map(texts.map((text) => [coreOf(text), text]));
     const isPart = (core: string) => byCore.keys().some((other) => other !== core && other.includes(core));
     const distinct = [...byCore].flatMap(([core, text]) => (isPart(core) ? [] : [text]));

@@ -174,16 +174,18 @@ test.for([
 );
 
 test.for([
-  ["-- sh game.sh", "b", "-- sh game.sh", true],
-  ["-- sh game.sh", "a", "-- sh other.sh", true],
-  ["-- env start", "b", "-- env start", true],
-  ["-- sh game.sh", "a", "-- sh game.sh --fast", false],
-  ["-- sh game.sh", "b", "-- sh ../a/game.sh", false],
-  ["-- sh game.sh", "b", "--name sh -- sh game.sh", false],
-  ["-- ./game.sh", "b", "-- ./game.sh", false],
+  ["-- sh game.sh", "b", "-- sh game.sh", "Note"],
+  ["-- sh game.sh", "a", "-- sh other.sh", "Warning"],
+  ["-- env start", "b", "-- env start", "Note"],
+  ["-- sh game.sh", "a", "-- sh game.sh --fast", undefined],
+  ["-- sh game.sh", "b", "-- sh ../a/game.sh", undefined],
+  ["-- sh game.sh", "b", "--name sh -- sh game.sh", undefined],
+  ["-- ./game.sh", "b", "-- ./game.sh", "Note"],
+  ["-- ./game.sh", "b", "-- ../a/game.sh", undefined],
+  ["-- ./game.sh", "a", "-- ./game.sh --fast", undefined],
 ] as const)(
-  "run %s in folder a, and then in %s run %s, warns of a second game: %s",
-  async ([first, folder, second, warns]) => {
+  "run %s in folder a, and then in %s run %s, names the replaced game in a: %s",
+  async ([first, folder, second, label]) => {
     const { run, dataDir } = await setUp();
     const before = process.cwd();
     onTestFinished(() => process.chdir(before));
@@ -195,6 +197,8 @@ test.for([
     };
     await runIn("a", first);
     const { code, err } = await runIn(folder, second);
-    expect([code, err.includes("servers are replaced"), err.includes("--name")]).toEqual([0, true, warns]);
+    const line = err.split("\n").find((each) => each.includes("--name"));
+    expect([code, err.includes("servers are replaced"), line?.split(":")[0]]).toEqual([0, true, label]);
+    if (line) expect(line).toContain(join(dataDir, "a"));
   },
 );

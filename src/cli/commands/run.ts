@@ -7,7 +7,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
-import { SNAPSHOT_CWD, sourceFolder } from "#api/stadion/image-map.ts";
+import { SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
@@ -37,9 +37,10 @@ import {
 } from "../game-options.ts";
 import { oneLine, textTable } from "../output.ts";
 import { failedReleaseAdvice, unmetCondition } from "../run-advice.ts";
-import { chooseRunImage, forgetRunImages, isRunImage, mayBeAnotherGame } from "../run-images.ts";
+import { chooseRunImage, describeReplacedGame, forgetRunImages, isRunImage } from "../run-images.ts";
 import { checkAddresses, pidOf } from "../run-ports.ts";
 import type { Session } from "../session.ts";
+import { isGameWarning, printGameWarnings } from "../why/warnings.ts";
 
 interface RunOptions extends GameOptions {
   readonly namespace: string;
@@ -145,10 +146,8 @@ async function run(
     await forgetRunImages(client, fleet);
     const rollout = replacesServers && !before?.spec.paused ? ", its servers are replaced" : "";
     terminal.err(`Fleet ${fleet} ${outcome}${rollout}; image ${image} runs ${gameCommand.join(" ")}`);
-    if (!options.name && previous && mayBeAnotherGame(previous, mapping, gameCommand[0] ?? ""))
-      terminal.err(
-        `Warning: this replaces the game that fleet ${fleet} ran in ${sourceFolder(previous)}. To keep both, run each with its own --name. For a new build of the same game, add --name ${fleet}.`,
-      );
+    const replaced = !options.name && previous && describeReplacedGame(fleet, previous, mapping, gameCommand[0] ?? "");
+    if (replaced) terminal.err(replaced);
     for (const note of notes) terminal.err(`  ${note}`);
     if (outcome === "unchanged" && !build)
       terminal.err(
@@ -195,9 +194,11 @@ async function run(
     signal,
     timeoutMs: options.timeout,
     failFast: options.failFast,
+    skipsEvent: isGameWarning,
     explainSilence:
       flags.length > 0 ? (server) => unmetCondition(transport, session.agent, server, options) : undefined,
   }).catch(async (error: unknown) => {
+    if (!signal.aborted) await printGameWarnings(session, client, options.namespace, fleet);
     if (!(error instanceof StadionError) || error.code !== "TimedOut") throw error;
     const logs = `${session.commandPrefix} logs fleet/${fleet}${namespaceFlag(options.namespace)}`;
     const undo = `${session.commandPrefix} rollout undo ${fleet}${namespaceFlag(options.namespace)}`;
@@ -226,6 +227,7 @@ async function run(
   session.terminal.out(textTable(["NAME", "ADDRESS", "PROCESS"], rows));
   const problem = await checkAddresses({ servers, containers, isCurrent, signal }, options);
   if (problem) terminal.err(problem);
+  await printGameWarnings(session, client, options.namespace, fleet);
   if (options.parameter)
     terminal.err(
       `Each game starts with its match, so nothing listens until then. To start one, run: ${session.commandPrefix} allocate ${fleet}${namespaceFlag(options.namespace)} --load 30s`,

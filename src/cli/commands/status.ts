@@ -25,6 +25,7 @@ import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { autoscalerWarnings } from "../status/autoscaler-warnings.ts";
 import { type AvoidedServers, countAvoided, describeAvoided } from "../status/avoided-servers.ts";
+import { findFixedPorts } from "../status/fixed-port.ts";
 import { describeUpgrade, type UpgradeStatus, upgradeStatus } from "../status/pending-upgrade.ts";
 import { describeAllocations, progressOf } from "../status/print-allocations.ts";
 
@@ -167,8 +168,11 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   };
   if (output === "json" || output === "yaml") session.terminal.out(await formatted(report, output));
   else {
+    const fixedPorts = await findFixedPorts(session, client, allocations.causes, fleets);
     if (missing.length === 0)
-      terminal.out(`${describeAllocations(allocations, fleets, details.sets, session.commandPrefix).join("\n\n")}\n`);
+      terminal.out(
+        `${describeAllocations(allocations, fleets, details.sets, session.commandPrefix, fixedPorts).join("\n\n")}\n`,
+      );
     const ready = servers.filter(({ status }) => status?.state === "Ready");
     printReport(session, report, ready.filter((server) => snapshot.eligibilityOf(server).rank === "Never").length);
   }

@@ -17,6 +17,7 @@ import {
 } from "#rules/fleet/rollout.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
+import { printGameWarnings } from "../why/warnings.ts";
 
 const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 1_000;
@@ -62,6 +63,7 @@ export async function followRollout(
       warned.add(key);
     }
     if (end) {
+      await printGameWarnings(context, client, namespace, name);
       const report = { name, namespace, paused: fleet.spec.paused ?? false, ...fleet.status?.rollout, ...state };
       if (options.output !== "table") terminal.out(await formatted(report, options.output));
       if (end instanceof StadionError) throw end;

@@ -11,15 +11,19 @@ import {
 } from "#rules/allocation/allocation-status.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
 import { oneLine, textTable } from "../output.ts";
+import { FIXED_PORT, type FixedPorts } from "./fixed-port.ts";
 
 const MAX_CAUSES = 4;
 
 /** `advice` and the command are on lines of their own. */
 export function causeLines(
   label: string,
-  { reason, message, advice, command }: Cause,
+  { reason, message, advice, command, fleets: [fleet = ""] }: Cause,
   commandPrefix: string,
+  fixedPorts: FixedPorts,
 ): string[] {
+  const portAdvice = reason === "BrokenBuild" && fixedPorts.get(fleet);
+  if (portAdvice) return [`${label}: ${FIXED_PORT}. ${oneLine(message)}`, portAdvice];
   return [
     `${label}: ${CAUSE_NAMES[reason]}. ${oneLine(message)}`,
     oneLine(advice),
@@ -38,6 +42,7 @@ export function describeAllocations(
   fleets: readonly Fleet[],
   sets: readonly GameServerSet[],
   commandPrefix: string,
+  fixedPorts: FixedPorts,
 ): string[] {
   const byKey = new Map(fleets.map((fleet) => [objectKey(fleet), fleet]));
   const fleetOf = ({ namespace, name }: FleetRequests): Fleet | undefined => byKey.get(`${namespace}/${name}`);
@@ -47,18 +52,23 @@ export function describeAllocations(
       !cause.ongoing ? "Earlier" : explainsState(cause.fleets, status.state) ? label : "Warning",
       cause,
       commandPrefix,
+      fixedPorts,
     ).join("\n");
   return [
     oneLine(status.summary),
     ...(main ? [linesOf(main, "Cause")] : []),
-    ...(status.fleets.length > 0 ? [tableOf(status, fleetOf)] : []),
+    ...(status.fleets.length > 0 ? [tableOf(status, fleetOf, fixedPorts)] : []),
     ...others.slice(0, MAX_CAUSES - 1).map((cause) => linesOf(cause, "Also")),
     ...(others.length >= MAX_CAUSES ? [`${status.causes.length} causes in all; -o json lists them.`] : []),
     ...status.fleets.flatMap((row) => noteOf(fleetOf(row), sets, row) || []),
   ];
 }
 
-function tableOf(status: AllocationStatus, fleetOf: (row: FleetRequests) => Fleet | undefined): string {
+function tableOf(
+  status: AllocationStatus,
+  fleetOf: (row: FleetRequests) => Fleet | undefined,
+  fixedPorts: FixedPorts,
+): string {
   const known = (count: number): number | undefined => (status.state === "Unknown" ? undefined : count);
   const columns: Record<string, (row: FleetRequests) => string | number | undefined> = {
     NAMESPACE: ({ namespace }) => namespace || "<none>",
@@ -74,7 +84,8 @@ function tableOf(status: AllocationStatus, fleetOf: (row: FleetRequests) => Flee
     ...(status.passedOn > 0 && { "PASSED ON": ({ passedOn }: FleetRequests) => passedOn }),
     ...(status.failedMatches > 0 && { "FAILED MATCHES": ({ failedMatches }: FleetRequests) => failedMatches }),
     ...(status.fleets.some(({ cause }) => cause) && {
-      CAUSE: ({ cause }: FleetRequests) => cause && CAUSE_NAMES[cause],
+      CAUSE: ({ namespace, name, cause }: FleetRequests) =>
+        cause === "BrokenBuild" && fixedPorts.has(`${namespace}/${name}`) ? FIXED_PORT : cause && CAUSE_NAMES[cause],
     }),
   };
   const rows = status.fleets.map((row) => Object.values(columns).map((cell) => oneLine(String(cell(row) ?? "-"))));

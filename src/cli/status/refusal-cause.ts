@@ -10,6 +10,7 @@ import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";
+import { findFixedPorts } from "./fixed-port.ts";
 import { causeLines } from "./print-allocations.ts";
 
 interface Refusal {
@@ -69,7 +70,8 @@ async function localCause(
   // The error already says that.
   if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));
-  return [...causeLines("Cause", cause, session.commandPrefix), ...(canWait ? waitHint(cause, spec) : [])];
+  const fixedPorts = await findFixedPorts(session, client, [cause], objects.fleets);
+  return [...causeLines("Cause", cause, session.commandPrefix, fixedPorts), ...(canWait ? waitHint(cause, spec) : [])];
 }
 
 const waitHint = ({ reason }: Cause, { waitSeconds }: GameServerAllocationSpec): string[] =>

@@ -13,7 +13,7 @@ import { knownReason } from "./event-ending.ts";
 import { describeCause, describeDrain, type Explanation } from "./explain.ts";
 import { serverRemedy } from "./remedy.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES } from "./source.ts";
-import { stopWarningsOfServer } from "./stop-warnings.ts";
+import { warningsOfMatch } from "./warnings.ts";
 
 export interface MatchExplanation extends Explanation, FoundMatch {
   readonly kind: "Match";
@@ -53,7 +53,7 @@ export async function explainMatch(
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
     ...remedy,
     advice: remedy?.badNodes ? remedy.advice : cause && adviceFor(cause),
-    stopWarnings: await stopWarningsOfServer(connection.client, namespace, match.gameServerName),
+    ...(await warningsOfMatch(connection.client, match)),
     ...log,
   };
 }

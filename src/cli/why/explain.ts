@@ -22,19 +22,17 @@ import { endingOfEvents, knownReason } from "./event-ending.ts";
 import { explainFleetState, type FleetState } from "./fleet-state.ts";
 import { fleetRemedy, type Remedy, serverRemedy } from "./remedy.ts";
 import { optional, recordedEndings, type Source } from "./source.ts";
-import { stopWarningsIn, stopWarningsOfFleet } from "./stop-warnings.ts";
+import { type Warnings, warningsIn, warningsOfFleet } from "./warnings.ts";
 
 export interface TimelineEntry {
   readonly time: string;
   readonly message: string;
 }
 
-export interface Explanation extends Remedy {
+export interface Explanation extends Remedy, Warnings {
   readonly name: string;
   readonly namespace: string;
   readonly summary: string;
-  /** About recent stops that may have lost a save. */
-  readonly stopWarnings?: readonly string[] | undefined;
   /** The last lines of an ended server, or of a fleet's first failure. */
   readonly output?: string | undefined;
 }
@@ -60,6 +58,8 @@ export interface FleetExplanation extends Explanation, FleetState {
   readonly revision?: number | undefined;
   /** Failures during a match first, then the newest first. */
   readonly failures: readonly Ending[];
+  /** What to change, if the current revision's game listens on a port that the local cluster does not forward to. */
+  readonly fixedPort?: string | undefined;
 }
 
 /** Undefined if there is no trace of the server. A name can be used again: without `wantedUid`, this explains its latest server. */
@@ -100,7 +100,7 @@ export async function explainServer(
     labels: server?.metadata.labels ?? log?.labels,
     timeline: timelineOf(server, ending, events),
     output: ending?.output ?? (tail || undefined),
-    stopWarnings: stopWarningsIn(events),
+    ...warningsIn(events),
     hasLog: tail !== undefined,
   } as const;
   if (ending)
@@ -197,8 +197,9 @@ export async function explainFleet(
     ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
     revision: fleet?.status?.rollout?.revision,
     failures,
-    stopWarnings: fleet && (await stopWarningsOfFleet(client, fleet)),
+    ...(fleet && (await warningsOfFleet(client, fleet))),
     ...(await fleetRemedy(client, fleet, failures)),
+    fixedPort: fleet && (await source.fixedPort(fleet)),
     output,
   };
 }

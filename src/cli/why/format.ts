@@ -6,6 +6,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
 import { textTable } from "../output.ts";
+import { FIXED_PORT } from "../status/fixed-port.ts";
 import type { FleetExplanation, ServerExplanation } from "./explain.ts";
 import type { MatchExplanation } from "./explain-match.ts";
 import type { Remedy } from "./remedy.ts";
@@ -18,13 +19,11 @@ export function formatExplanation(
   found: ServerExplanation | FleetExplanation | MatchExplanation,
   stadion: string,
 ): string {
-  const { kind, name, namespace, summary, advice, undoFleet } = found;
+  const { kind, name, namespace, summary, undoFleet, gameWarnings = [], stopWarnings = [] } = found;
   const body =
     found.kind === "Fleet" ? fleetLines(found) : found.kind === "Match" ? matchLines(found) : serverLines(found);
-  const warnings = (found.stopWarnings ?? []).map((each) => `Warning: ${oneLine(each)}`);
-  const earlier = found.kind === "Fleet" && earlierRevision(found);
-  const label = earlier ? `For revision ${earlier}` : "Try";
-  const hints = [...warnings, ...nodeLines(found, stadion), ...(advice ? [`${label}: ${advice}`] : [])];
+  const warnings = [...gameWarnings, ...stopWarnings].map((each) => `Warning: ${oneLine(each)}`);
+  const hints = [...warnings, ...nodeLines(found, stadion), ...adviceLines(found)];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
@@ -33,6 +32,12 @@ export function formatExplanation(
   return [`${kind} ${oneLine(name)}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join(
     "\n",
   );
+}
+
+function adviceLines(found: ServerExplanation | FleetExplanation | MatchExplanation): string[] {
+  if (found.kind === "Fleet" && found.fixedPort) return [`Cause: ${FIXED_PORT}. ${oneLine(found.fixedPort)}`];
+  const earlier = found.kind === "Fleet" && earlierRevision(found);
+  return found.advice ? [`${earlier ? `For revision ${earlier}` : "Try"}: ${found.advice}`] : [];
 }
 
 function nodeLines({ badNodes = [], suspectNode }: Remedy, stadion: string): string[] {

@@ -1,6 +1,7 @@
 /** Reads the traces that game servers leave. One that cannot be read leaves the others intact. */
 
 import { text } from "node:stream/consumers";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
@@ -11,6 +12,7 @@ import type { Connection } from "#local/connection.ts";
 import { openLog } from "#operations/logs.ts";
 import { gamePorts } from "../run-ports.ts";
 import type { Session } from "../session.ts";
+import { findFixedPort } from "../status/fixed-port.ts";
 
 export const MAX_OUTPUT_LINES = 20;
 export const MAX_OUTPUT_LENGTH = 4096;
@@ -26,6 +28,7 @@ export interface Source {
   readonly keptLogs: () => Promise<readonly AgentEndedPod[]>;
   /** Where a server's game listens, such as `TCP/7000`. Only the local cluster can tell. */
   readonly openPorts: (server: GameServer) => Promise<readonly string[]>;
+  readonly fixedPort: (fleet: Fleet) => Promise<string | undefined>;
   /** The last lines of the newest Pod with this name. Undefined if it has no log. */
   readonly tail: (namespace: string, name: string, container?: string) => Promise<string | undefined>;
 }
@@ -50,6 +53,7 @@ export function sourceOf(session: Session, { client, transport }: Connection): S
       return logs;
     },
     openPorts: async (server) => (isLocal ? gamePorts(server, await session.agent.containers().catch(() => [])) : []),
+    fixedPort: (fleet) => findFixedPort(session, client, fleet),
     tail: (namespace, name, container) => {
       const signal = AbortSignal.any([session.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)]);
       return openLog(transport, { namespace, name, container, tail: MAX_OUTPUT_LINES, includeEnded: isLocal, signal })

@@ -16,9 +16,11 @@ export interface ImageCommand {
 export interface ImageResolver {
   /** Resolves to `undefined` if the image is not mapped. */
   resolve(image: string): Promise<ImageCommand | undefined> | ImageCommand | undefined;
+  /** The start of a `stadion` command for this cluster, for messages. */
+  readonly commandPrefix?: string;
   /** Subscribes to mapping changes. Returns a function that unsubscribes. */
   onChange?(changed: () => void): () => void;
 }
 
-export const unmappedImage = (image: string): string =>
-  `image "${image}" is not mapped to a local command; map it with: npx stadion images add ${image} -- COMMAND…`;
+export const unmappedImage = (image: string, commandPrefix = "npx stadion"): string =>
+  `image "${image}" is not mapped to a local command; map it with: ${commandPrefix} images add ${image} -- COMMAND…`;

@@ -78,6 +78,16 @@ test.each<readonly [string, GameServerState, Pod | undefined, string]>([
   expect(whyNotReady(buildGameServer("a", state), itsPod)).toBe(words);
 });
 
+test.each([
+  [{ command: ["node", "wrap.mjs", "--ready-on-port", "--", "game"] }, /does not listen on the port/],
+  [{ args: ["--ready-on-log=up", "--", "game"] }, /does not print a line/],
+  [{ image: "stadion.local/arena:1" }, /--ready-on-port.*Ready\(\)/],
+])("names the ready condition of the container %j", (container, text) => {
+  const server = buildGameServer("a", "Scheduled");
+  const template = { spec: { containers: [{ name: "game", ...container }] } };
+  expect(whyNotReady({ ...server, spec: { ...server.spec, template } }, pod({ phase: "Running" }))).toMatch(text);
+});
+
 test("describes a hung game with its health period, unless health checks are disabled", () => {
   const why = (health: GameServerSpec["health"]) => {
     const server = buildGameServer("a", "Unhealthy");

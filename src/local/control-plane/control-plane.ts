@@ -152,7 +152,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     listeners,
     admission: [
       agonesAdmission({ gates, version, client, clock }),
-      localWarningsAdmission(controllers.informers.nodes.lister),
+      localWarningsAdmission(controllers.informers.nodes.lister, client),
       pendingUpgradeAdmission(dataDir),
     ],
     groups: [allocationGroup({ allocate, matches, gates, stopping: stop, countMistakes, clock })],

@@ -9,7 +9,11 @@ import type { Pod } from "#api/core/pod.ts";
 import { PODS, SERVICES } from "#api/core/resources.ts";
 import type { AdmissionOperation, AdmissionPlugin, AdmissionRule } from "#api/meta/admission.ts";
 import { controllerOf, type KubeObject, type ResourceType } from "#api/meta/object.ts";
+import { mappedCommand } from "#api/stadion/image-map.ts";
+import type { Client } from "#kube/client.ts";
 import type { Lister } from "#kube/runtime/informer.ts";
+import { loadImages } from "#operations/images.ts";
+import { gameContainer, readyFlagsOf, WRAPPED_STOP_TARGET } from "#rules/pod/wrapper.ts";
 import type { Machine } from "./field-table.ts";
 import { kubernetesWarnings } from "./kubernetes-warnings.ts";
 import { inertKindWarning, podWarnings, serverWarnings, thisMachine } from "./warnings.ts";
@@ -17,7 +21,7 @@ import { inertKindWarning, podWarnings, serverWarnings, thisMachine } from "./wa
 const SERVICE_WARNING =
   "A Service has no address or DNS name on the local cluster, and only FleetAutoscalers can call it. Connect to the Pod's port directly.";
 
-export function localWarningsAdmission(nodes: Pick<Lister<Node>, "list">): AdmissionPlugin {
+export function localWarningsAdmission(nodes: Pick<Lister<Node>, "list">, client: Client): AdmissionPlugin {
   const rules = (types: readonly ResourceType<KubeObject>[], ...operations: AdmissionOperation[]): AdmissionRule[] =>
     types.map(({ group, plural }) => ({ group, resource: plural, operations }));
   return {
@@ -27,12 +31,25 @@ export function localWarningsAdmission(nodes: Pick<Lister<Node>, "list">): Admis
         ...rules([PODS, GAMESERVERS], "CREATE"),
         ...rules([FLEETS, GAMESERVERSETS, SERVICES, ...INERT_KINDS], "CREATE", "UPDATE"),
       ],
-      admit: ({ object }) => ({
+      admit: async ({ object }) => ({
         allowed: true,
-        warnings: warningsOf(object as unknown as KubeObject, thisMachine(nodes.list())),
+        warnings: [
+          ...warningsOf(object as unknown as KubeObject, thisMachine(nodes.list())),
+          ...(await mappedWrapperWarnings(object as unknown as KubeObject, client)),
+        ],
       }),
     },
   };
+}
+
+/** `stadion run` puts the wrapper in the image's mapping, which the checks of a template cannot see. */
+async function mappedWrapperWarnings(object: KubeObject, client: Client): Promise<readonly string[]> {
+  const isServer = object.kind === "GameServer";
+  const spec = isServer ? (object as GameServer).spec : (object as Partial<Fleet>).spec?.template?.spec;
+  const game = spec?.launch?.stopTarget === "Game" && !controllerOf(object) && gameContainer(spec);
+  if (!game || game.command?.length || readyFlagsOf(game).length > 0) return [];
+  const mapping = mappedCommand(await loadImages(client).catch(() => ({})), game.image ?? "");
+  return readyFlagsOf(mapping).length > 0 ? [`${isServer ? "spec" : "spec.template.spec"}.${WRAPPED_STOP_TARGET}`] : [];
 }
 
 function warningsOf(object: KubeObject, machine: Machine): readonly string[] {

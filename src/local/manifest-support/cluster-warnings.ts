@@ -6,6 +6,7 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { INERT_KINDS } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import { EVENTS } from "#api/core/resources.ts";
+import { GAME_EXITED } from "#api/core/supervision.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
@@ -41,6 +42,11 @@ export async function clusterWarnings(
   ]);
   const fromAgent = events?.items.filter(({ reason = "" }) => AGENT_REASONS.includes(reason)) ?? [];
   const eventsByUid = Map.groupBy(fromAgent, ({ involvedObject }) => involvedObject.uid);
+  const exits = new Map(
+    events?.items.flatMap(({ reason, involvedObject, message }) =>
+      reason === GAME_EXITED ? [[involvedObject.uid, `${involvedObject.name}: ${message}`] as const] : [],
+    ),
+  );
   const found = new Map<string, ClusterWarning>();
   const add = (object: string, messages: readonly string[]): void => {
     for (const message of messages) found.set(`${object} ${message}`, { object, message });
@@ -51,7 +57,8 @@ export async function clusterWarnings(
     const fleet = labels?.[FLEET_LABEL];
     add(fleet ? `Fleet ${namespace}/${fleet}` : `GameServer ${objectKey(server)}`, [
       ...(fleet ? [] : serverWarnings(server.spec, Boolean(controllerOf(server)), machine)),
-      ...portWarnings(server, listening),
+      // A game that has exited is not using the wrong port.
+      ...portWarnings(server, listening).map((warning) => exits.get(uid) ?? warning),
       ...(eventsByUid.get(uid) ?? []).map(({ message = "" }) => message),
     ]);
   }

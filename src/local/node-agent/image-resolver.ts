@@ -13,6 +13,7 @@ import {
 import type { ImageCommand, ImageResolver } from "#cluster/node/image-resolver.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { shellWord } from "#operations/hints.ts";
 import { snapshotFolder } from "#operations/snapshots/store.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -67,6 +68,8 @@ export function clusterImages(options: {
   return {
     runnable: informer,
     resolve,
+    // An event can be read from any folder.
+    commandPrefix: `npx stadion --data-dir ${shellWord(dataDir)}`,
     onChange: (changed) => {
       listeners.add(changed);
       return () => listeners.delete(changed);

@@ -7,6 +7,8 @@ import { containerFailure } from "#api/core/pod-failure.ts";
 import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
+import { RUN_IMAGE_PREFIX } from "#api/stadion/image-map.ts";
+import { gameContainer, readyFlagsOf } from "../pod/wrapper.ts";
 import { isTestServer } from "./launch.ts";
 import { runOf } from "./reuse.ts";
 
@@ -110,17 +112,17 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   const state = status?.state ?? "new";
   const rejection = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
   if (state === "Error" && rejection) return rejection;
-  const listen = portDuty(server, pod);
+  const duty = portDuty(server, pod) ?? wrapperDuty(server);
   if (storedEndReason(server) === "MaxStartingSeconds")
-    return heldUpBy(pod) ?? `the game did not ${listen ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
+    return heldUpBy(pod) ?? `the game did not ${duty ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
   if (pod?.status?.message) return pod.status.message;
   const isGame = ({ name }: { readonly name: string }): number => Number(name === server.spec.container);
   const containers = pod?.status?.containerStatuses?.toSorted((a, b) => isGame(b) - isGame(a));
   const failure = containers?.map(containerFailure).find((each) => each !== undefined);
   if (failure) return failure;
   const ended = containers?.find(({ state: container }) => container?.terminated)?.name;
-  const must = `a game must ${listen ?? "call Ready"} and keep running`;
-  const before = whenEnded(server);
+  const must = `a game must ${duty ?? "call Ready"} and keep running`;
+  const before = whenEnded(server, duty);
   if (state === "Shutdown" && ended) return `container ${ended} exited with code 0 ${before}: ${must}`;
   if (state === "Shutdown") return `the server was shut down ${before}: ${must}`;
   if (ended) return `container ${ended} exited with code 0`;
@@ -137,13 +139,13 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   const game =
     runOf(server) > 1 ? "the last run's process is still stopping, or the new one" : "the game is running but";
   if (state === "Scheduled" && phase === "Running")
-    return `${game} ${listen ? `does not ${listen}` : "has not called the SDK's Ready()"}`;
+    return `${game} ${duty ? `does not ${duty}` : "has not called the SDK's Ready()"}`;
   return `the server is ${state} and its Pod is ${phase ?? "new"}`;
 }
 
-function whenEnded(server: GameServer): string {
+function whenEnded(server: GameServer, duty: string | undefined): string {
   if (isTestServer(server)) return "during its test run";
-  return server.spec.launch?.readyOnPort === undefined ? "before calling Ready" : "before it was ready";
+  return duty === undefined ? "before calling Ready" : "before it was ready";
 }
 
 /** What a game without an SDK must do to be ready. The local cluster does not forward to the container port. */
@@ -154,4 +156,16 @@ function portDuty({ spec }: GameServer, pod: Pod | undefined): string | undefine
   return isLocal
     ? `listen on the host port of "${name}", which is $(${portVariable(name)})`
     : `listen on the container port of "${name}"`;
+}
+
+/** What a wrapped game must do to be ready. A template from `stadion run` does not show whether it has the wrapper. */
+function wrapperDuty({ spec }: GameServer): string | undefined {
+  const game = gameContainer(spec);
+  const duties = readyFlagsOf(game).map((flag) =>
+    flag.endsWith("port") ? `listen on the port of ${flag}` : `print a line that matches ${flag}`,
+  );
+  if (duties.length > 0) return duties.join(" and ");
+  return game?.image?.startsWith(RUN_IMAGE_PREFIX) && !game.command
+    ? "meet its ready condition (--ready-on-port, --ready-on-log, or else the SDK's Ready())"
+    : undefined;
 }

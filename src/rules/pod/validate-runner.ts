@@ -8,6 +8,7 @@ import { child, type FieldError, forbidden, index, invalid, required } from "#ap
 import { launchesOnAllocation, needsRunner } from "../gameserver/launch.ts";
 import { RUNNER_FOLDER, RUNNER_NAME } from "./runner.ts";
 import { type Located, launchErrors, launchWarnings } from "./validate-launch.ts";
+import { readyFlagsOf, WRAPPED_STOP_TARGET } from "./wrapper.ts";
 
 export interface RunnerContext {
   readonly gates: FeatureGates;
@@ -132,6 +133,7 @@ function podWarnings(spec: GameServerSpec, path: string, game: Located): string[
     spec.reuse &&
       pod.activeDeadlineSeconds &&
       "template.spec.activeDeadlineSeconds: with reuse, it covers all the Pod's matches, and cuts the last one. Use lifetime.maxAllocatedSeconds",
+    spec.launch?.stopTarget === "Game" && readyFlagsOf(game.container).length > 0 && WRAPPED_STOP_TARGET,
     spec.launch?.stopCommand?.some((line) => line.includes("$(")) &&
       "launch.stopCommand: $(NAME) is not replaced here, so every match gets the same text. Use the wrapper's --stop-command",
     spec.launch?.readyOnPort &&

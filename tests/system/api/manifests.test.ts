@@ -150,7 +150,7 @@ describe.concurrent("on the local cluster", () => {
 
   it("an unmapped image shows in the server's events", async () => {
     await apply(server("unmapped", { image: "example/unmapped" }));
-    await warned("unmapped", /stadion images add example\/unmapped/);
+    await warned("unmapped", /stadion --data-dir \S+ images add example\/unmapped/);
   });
 
   it("activeDeadlineSeconds fails the Pod", async () => {

@@ -183,7 +183,7 @@ describe("images", { tags: "slow" }, () => {
       expect(waiting?.reason).toMatch(/^(ErrImagePull|ImagePullBackOff)$/);
       return waiting;
     });
-    expect(waiting?.message).toContain(`stadion images add ${image}`);
+    expect(waiting?.message).toContain(`stadion --data-dir ${cluster.dataDir} images add ${image}`);
     await eventually(async () => expect(await stadion("get events")).toContain(`images add ${image}`));
 
     const program = writeProgram(join(cluster.home, "mapped.mjs"));

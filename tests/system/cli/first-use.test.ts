@@ -100,6 +100,45 @@ test.concurrent.for([
   );
 });
 
+test.concurrent("a stop target on a wrapped fleet of run is accepted with a warning", async () => {
+  await cluster.stadion("run --name wrapped --replicas 0 --ready-on-port -- sh");
+  const { apiVersion, kind, spec } = await cluster.fleet("wrapped");
+  const template = { spec: { ...spec.template.spec, launch: { stopTarget: "Game" } } };
+  const input = JSON.stringify({ apiVersion, kind, metadata: { name: "wrapped" }, spec: { ...spec, template } });
+  expect(await cluster.tryStadion("apply -f -", { input })).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("--stop-target Game"),
+  });
+});
+
+test.concurrent("a manifest with a fixed port is not called a broken build", async () => {
+  const [cwd, port] = [gameFolder("pinned"), await freePort()];
+  const init = `init pinned --replicas 2 --protocol TCP --ready-on-port ${port} -- ./MyServer --port ${port}`;
+  await cluster.stadion(init, { cwd });
+  await cluster.stadion("apply -f fleet.yaml", { cwd });
+  for (const command of ["why pinned", "allocate pinned", "status"])
+    await eventually(async () => {
+      const { out, err } = await cluster.tryStadion(command);
+      expect(out + err).toMatch(new RegExp(`Fixed port.*hostPort: ${port}`, "s"));
+    });
+  await cluster.stadion("delete fleet pinned");
+});
+
+test.concurrent("why and status report a wrapped game that has exited below its launcher", async () => {
+  const cwd = gameFolder("orphan");
+  const launcher = `const game = require("node:child_process").spawn("./MyServer", ["--port", process.env.PORT]);
+require("node:fs").writeFileSync("pid", String(game.pid));
+setInterval(() => {}, 60_000);`;
+  writeFileSync(join(cwd, "launcher.cjs"), launcher);
+  await cluster.stadion(`run --name orphan --protocol TCP --ready-on-port -- ${process.execPath} launcher.cjs`, {
+    cwd,
+  });
+  await allocate("orphan");
+  process.kill(Number(readFileSync(join(cwd, "pid"), "utf8")), "SIGKILL");
+  for (const command of ["why orphan", "status"])
+    await eventually(async () => expect(await cluster.stadion(command)).toMatch(/orphan-\S+ The game exited/));
+});
+
 test.concurrent("below a cluster's folder, init's commands work, and no other command chooses that cluster", async () => {
   const cwd = gameFolder("top/game");
   // The image's architecture must not matter here.

@@ -59,8 +59,10 @@ class ProcessRuntime implements ContainerRuntime {
 
   async start(request: StartRequest): Promise<StartResult> {
     const { image = "" } = request.container;
-    const command = await this.#options.images.resolve(image);
-    if (!command) return { kind: "waiting", reason: "ErrImagePull", message: unmappedImage(image) };
+    const { images } = this.#options;
+    const command = await images.resolve(image);
+    if (!command)
+      return { kind: "waiting", reason: "ErrImagePull", message: unmappedImage(image, images.commandPrefix) };
     try {
       return await this.#startCommand(request, command);
     } catch (error) {

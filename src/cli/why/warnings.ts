@@ -1,0 +1,84 @@
+/** Finds the warnings about a game. They come from Events, because a game could forge a line of its log. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import type { Event } from "#api/core/event.ts";
+import { EVENTS } from "#api/core/resources.ts";
+import { GAME_EXITED, LATE_INITIAL_VALUE, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
+import { generatedName } from "#api/meta/names.ts";
+import { isForbidden } from "#api/meta/status.ts";
+import type { Reader } from "#kube/client.ts";
+import type { OutageOptions } from "#operations/outage.ts";
+import type { FoundMatch } from "../match/find-match.ts";
+import { oneLine } from "../output.ts";
+
+/** Each warning begins with its server's name. A list is absent if it would be empty. */
+export interface Warnings {
+  /** About recent stops that may have lost a save. */
+  readonly stopWarnings?: readonly string[] | undefined;
+  /** About recent SDK calls and exits that can spoil a match. */
+  readonly gameWarnings?: readonly string[] | undefined;
+}
+
+const GAME_WARNINGS: readonly ((event: Event) => boolean)[] = [
+  ({ reason }) => reason === LATE_INITIAL_VALUE,
+  ({ message }) => message === REPEATED_READY,
+  ({ reason }) => reason === GAME_EXITED,
+];
+
+export const isGameWarning = (event: Event): boolean => GAME_WARNINGS.some((isWanted) => isWanted(event));
+
+const timeOf = ({ lastTimestamp }: Event): number => Date.parse(lastTimestamp ?? "") || 0;
+
+/** The latest warning of each kind. */
+export function warningsIn(events: readonly Event[]): Warnings {
+  const sorted = events.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const latest = (isWanted: (event: Event) => boolean, text?: string): string[] => {
+    const event = sorted.findLast(isWanted);
+    return event ? [`${event.involvedObject.name}: ${text ?? event.message}`] : [];
+  };
+  const stops = Object.entries(STOP_WARNINGS).flatMap(([name, text]) => latest(({ reason }) => reason === name, text));
+  const games = GAME_WARNINGS.flatMap((isWanted) => latest(isWanted));
+  return { ...(stops.length > 0 && { stopWarnings: stops }), ...(games.length > 0 && { gameWarnings: games }) };
+}
+
+/** Leaves out the exits of a reused server's other matches. The other warnings hold for every match of a build. */
+export async function warningsOfMatch(client: Reader, match: FoundMatch): Promise<Warnings> {
+  const { namespace, gameServerName, startedAt = "", endedAt = "" } = match;
+  const events = await warningEvents(client, namespace, `,involvedObject.name=${gameServerName}`);
+  // Events have whole seconds.
+  const isOutside = (event: Event): boolean =>
+    timeOf(event) + 1000 <= Date.parse(startedAt) || timeOf(event) > Date.parse(endedAt);
+  return warningsIn(events.filter((event) => event.reason !== GAME_EXITED || !isOutside(event)));
+}
+
+/** Only the current revision counts, so that a corrected fleet has no warning. */
+export async function warningsOfFleet(client: Reader, { metadata, status }: Fleet): Promise<Warnings> {
+  const prefix = generatedName(`${status?.rollout?.gameServerSet}-`, "");
+  const events = await warningEvents(client, metadata.namespace);
+  return warningsIn(events.filter(({ involvedObject }) => involvedObject.name?.startsWith(prefix)));
+}
+
+/** Prints the `gameWarnings` of a fleet that is being released. A failed read must not fail the release. */
+export async function printGameWarnings(
+  { terminal }: Pick<OutageOptions, "terminal">,
+  client: Reader,
+  namespace: string,
+  name: string,
+): Promise<void> {
+  const found = await client
+    .get(FLEETS, namespace, name)
+    .then((fleet) => warningsOfFleet(client, fleet))
+    .catch(() => undefined);
+  for (const warning of found?.gameWarnings ?? []) terminal.err(`Warning: ${oneLine(warning)}`);
+}
+
+/** Empty for a user who may not list Events. */
+async function warningEvents(client: Reader, namespace: string | undefined, more = ""): Promise<readonly Event[]> {
+  try {
+    const fieldSelector = `type=Warning,involvedObject.kind=GameServer${more}`;
+    return (await client.list(EVENTS, { namespace, fieldSelector })).items;
+  } catch (error) {
+    if (isForbidden(error)) return [];
+    throw error;
+  }
+}
