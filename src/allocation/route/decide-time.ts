@@ -15,8 +15,10 @@ export const slowMsOf = ({ callMs }: RemoteTimeouts): number => Math.max(1000, c
 /** For a response to travel back. */
 const MARGIN_MS = 250;
 /** A healthy cluster can take this long. Leaving it earlier would leave a server behind with every request. */
-const MIN_SHARE_MS = 1000;
+export const MIN_SHARE_MS = 1000;
 const FIRST_TURN_SECONDS = 2;
+/** A round that ends sooner has not waited, as in a cluster that is overloaded or runs Agones. */
+export const MIN_ROUND_MS = 500;
 /** Ends the rotation over clusters that ignore the wait, as Agones does. Otherwise the longest wait takes fewer rounds. */
 export const MAX_WAIT_ROUNDS = 6;
 
@@ -38,17 +40,19 @@ export interface Turn {
   readonly turnsLeft: number;
   /** The clusters in this round. */
   readonly clusters: number;
+  /** A cluster outside this round may recover. */
+  readonly awaitsRecovery?: boolean;
 }
 
 /**
  * The seconds to wait in the next cluster. A request waits in one cluster at a time, so that it cannot take two servers. Short
  * turns first let every cluster start a server, and they double in each round to bound the calls.
  */
-export function decideWait({ waitMs, remainingMs, round, turnsLeft, clusters }: Turn): number {
+export function decideWait({ waitMs, remainingMs, round, turnsLeft, clusters, awaitsRecovery }: Turn): number {
   // A wait that the deadline cuts off leaves the outcome unknown. The first is made anyway, because it starts a server.
   const isFirst = round === 1 && turnsLeft === clusters;
   const fitting = Math.max(isFirst ? 1 : 0, Math.floor((remainingMs - MARGIN_MS) / 1000));
   const seconds = Math.min(fitting, Math.max(0, Math.ceil(waitMs / 1000)));
-  if (clusters === 1) return seconds;
+  if (clusters === 1 && !awaitsRecovery) return seconds;
   return Math.min(FIRST_TURN_SECONDS * 2 ** (round - 1), Math.ceil(seconds / turnsLeft));
 }

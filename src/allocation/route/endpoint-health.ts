@@ -60,8 +60,8 @@ export class EndpointHealth {
   #isNotServing = false;
   /** Probes passed while calls failed, so only a real call can show a recovery. */
   #needsTrial = false;
-  /** The last call allocated, but late. That is still better than no server. */
-  #isOnlySlow = false;
+  /** The last call allocated, but late or while the endpoint was Down. That is still better than no server. */
+  #stillAllocates = false;
   /** A caller left too early to show whether the endpoint hangs, so the next probe tests that. */
   #isInDoubt = false;
   /** The allocations that are needed to end the current run of failures. */
@@ -106,12 +106,12 @@ export class EndpointHealth {
   get standing(): Standing {
     const state = this.#advance();
     if (this.#probeFails) return state === "Down" ? "down" : "reserve";
-    if (state === "Down") return this.#needsTrial && !this.#isOnlySlow ? "down" : "reserve";
+    if (state === "Down") return this.#needsTrial && !this.#stillAllocates ? "down" : "reserve";
     // Once one has passed, a trial that waits for a server, or that follows its key elsewhere, does not block the cluster.
     const hasPassed = this.#passedTrials > 0;
     const isIdle = this.#promptCalls === 0 && this.#now - this.#chosenAt > PIN_MS;
     if (state !== "Recovering" || this.#runningTrials.length === 0 || (hasPassed && isIdle)) return "available";
-    return this.#isOnlySlow || hasPassed ? "reserve" : "down";
+    return this.#stillAllocates || hasPassed ? "reserve" : "down";
   }
 
   /** A request has chosen the endpoint. While it is Recovering, that request's call is a trial. */
@@ -177,7 +177,7 @@ export class EndpointHealth {
       const isFault =
         isCutShort || isOverload(error) ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
       if (isCutShort && !isFault && waitMs === 0) this.#isInDoubt = true;
-      if (isFault && !isOverload(error)) this.#isOnlySlow = false;
+      if (isFault && !isOverload(error)) this.#stillAllocates = false;
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
     }
@@ -188,7 +188,7 @@ export class EndpointHealth {
 
   /** A request could not connect. */
   unreachable(message: string): void {
-    this.#isOnlySlow = false;
+    this.#stillAllocates = false;
     this.#callFailed(this.#now, 0, message);
   }
 
@@ -216,7 +216,7 @@ export class EndpointHealth {
   }
 
   #allocated(isSlow: boolean): void {
-    this.#isOnlySlow = isSlow;
+    this.#stillAllocates = isSlow || this.#advance() === "Down";
     this.#isInDoubt = false;
     if (isSlow) return;
     this.#allocatedAt = this.#now;

@@ -19,7 +19,7 @@ import { type Allocate, allocated, failed, type Outcome, refused } from "../outc
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
-import { decideWait, MAX_WAIT_ROUNDS, responseMs } from "./decide-time.ts";
+import { decideWait, MAX_WAIT_ROUNDS, MIN_ROUND_MS, MIN_SHARE_MS, responseMs } from "./decide-time.ts";
 import { failureReason } from "./failure-reason.ts";
 import { findMatch, findMatchAfterOutage } from "./find-match.ts";
 
@@ -103,9 +103,24 @@ export class MultiClusterRequest {
         (each) => (hasResponded(each) || each.explanation.result === "Down") && each.cluster.standing() !== "down",
       );
       const targets = working.length > 0 ? working : empty;
-      // A single cluster is given all the time.
-      if (empty.length === 0 || (await this.#round(round, targets)) || targets.length === 1) return;
+      if (empty.length === 0 || (await this.#waitIn(round, targets))) return;
     }
+  }
+
+  /** Waits in each target, and then asks the clusters that have recovered meanwhile. Resolves with true if the request has its result. */
+  async #waitIn(round: number, targets: readonly Target[]): Promise<boolean> {
+    const absent = this.#choices.filter((each) => !targets.includes(each) && mayServeLater(each));
+    const shortest = Deadline.after(this.#context.clock, MIN_ROUND_MS);
+    if (await this.#round(round, targets, absent.length > 0)) return true;
+    // A single cluster has had all the time, or does not wait.
+    if (absent.length === 0 || !shortest.hasPassed) return targets.length === 1;
+    const recovered = absent.filter(({ cluster }) => cluster.standing() !== "down");
+    if (recovered.length === 0 || this.#remainingMs < MIN_SHARE_MS) return false;
+    const outcome = this.#outcome;
+    if (await this.#round(0, recovered)) return true;
+    // A cluster that fails again does not change the result of the wait.
+    this.#outcome = outcome;
+    return false;
   }
 
   /** Goes to the cluster that has the match which the request names, however far it is. Resolves with true if the request has its result. */
@@ -151,13 +166,13 @@ export class MultiClusterRequest {
   }
 
   /** Resolves with true if the request has its result. */
-  async #round(round: number, targets: readonly Target[]): Promise<boolean> {
+  async #round(round: number, targets: readonly Target[], awaitsRecovery = false): Promise<boolean> {
     const tried = new Set<Target>();
     for (;;) {
       const untried = targets.filter((each) => !tried.has(each));
       const candidates = round > 0 && targets.length === 1 ? untried : this.#candidates(untried);
       const turn = { waitMs: this.#waitMs, remainingMs: this.#remainingMs, round, clusters: targets.length };
-      const waitSeconds = round === 0 ? 0 : decideWait({ ...turn, turnsLeft: candidates.length });
+      const waitSeconds = round === 0 ? 0 : decideWait({ ...turn, turnsLeft: candidates.length, awaitsRecovery });
       // Even without a candidate, a repeated key must find its cluster.
       if (candidates.length === 0 && this.#outcome) return false;
       if (this.#outcome && (this.#remainingMs < 1 || (round > 0 && waitSeconds === 0))) return true;
@@ -363,6 +378,9 @@ export const leadsHere = (policy: GameServerAllocationPolicy, { metadata }: Game
 const hasResponded = ({ explanation }: Target): boolean => ["NoServer", "Overloaded"].includes(explanation.result);
 
 const hasFailed = ({ explanation }: Target): boolean => explanation.result === "Failed";
+
+const mayServeLater = (target: Target): boolean =>
+  hasResponded(target) || target.explanation.result === "Down" || target.info?.reason === "UNAVAILABLE";
 
 /** A caller would otherwise blame the allocator that it called. */
 function outageNote(target: Target | undefined, error: Failure): string {
