@@ -199,7 +199,9 @@ func (c *call) prepare(ctx context.Context, e *endpoint, isLast bool) *Error {
 	lacks := func(feature string) bool { return !e.has(feature) }
 	// During a load, a silent endpoint looks like one that works.
 	if e.isDown() || c.load > 0 || !e.hasKeys() || slices.ContainsFunc(c.needs, lacks) {
-		if err := e.probe(ctx, c.limit(c.remaining(), isLast && !c.isSearch())); err != nil {
+		// A repeated probe leaves time for the other endpoints, which may have recovered.
+		isLastChance := isLast && !c.isSearch() && (c.round == 0 || len(c.open) == 1)
+		if err := e.probe(ctx, c.limit(c.remaining(), isLastChance)); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,8 @@ type question struct {
 	withGeneration []byte
 	// deadline is zero for that of the context or the client.
 	deadline time.Time
+	// early is set for the lookup before a confirmation. It gets each response as it arrives.
+	early *earlyConfirmation
 }
 
 type answer struct {
@@ -59,6 +61,11 @@ func bestFirst(a, b *answer) int {
 
 func (e *Error) isOutage() bool { return e.is(ErrUnavailable, ErrOutcomeUnknown, ErrOverloaded) }
 
+func isShared(err error) bool {
+	var failure *Error
+	return errors.As(err, &failure) && failure.Reason == "SERVER_SHARED"
+}
+
 func (q question) asksAll() bool { return !q.isExact && !q.sameCluster && len(q.endpoints) > 1 }
 
 // with sets the bodies. current has the servers with the highest generation.
@@ -82,7 +89,9 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 		// Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
 		lookup := q.with(fields, nil)
 		lookup.method, lookup.hasOthers, lookup.deadline = "resolve", true, time.Now().Add(min(time.Until(q.deadline)/2, 2*firstAttempt))
+		lookup.early = newEarlyConfirmation(time.Until(q.deadline), fields)
 		found, _ := c.ask(ctx, lookup)
+		lookup.early.stop()
 		for _, a := range found {
 			if a.isFound() && a.Generation == found[0].Generation {
 				current, known = append(current, a), append(known, knownServer{name: a.GameServerName, endpoint: a.source})
@@ -90,6 +99,12 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 		}
 	}
 	answers, err := c.ask(ctx, q.with(fields, current))
+	// The refusal may be that of a leaked server.
+	if own != nil && isShared(err) {
+		if _, outage := c.askAtHome(ctx, *own, q, fields, nil); outage != nil {
+			return nil, outage
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -101,21 +116,30 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 		if slices.ContainsFunc(answers, func(a *answer) bool { return a.GameServerName == server.name }) {
 			continue
 		}
-		atHome := q
-		atHome.sameCluster = true
-		if server.region != "" {
-			fields["region"] = server.region
-		} else if !q.sameCluster {
-			atHome.endpoints = []*endpoint{server.endpoint}
-		}
-		more, err := c.ask(ctx, atHome.with(fields, current))
-		var failure *Error
-		if err != nil && (!errors.As(err, &failure) || failure.isOutage()) {
+		more, err := c.askAtHome(ctx, server, q, fields, current)
+		if err != nil {
 			return nil, err
 		}
 		answers = append(answers, more...)
 	}
 	return slices.MinFunc(answers, bestFirst), nil
+}
+
+// askAtHome asks only the cluster of a known server. It fails if that is unreachable, and ignores its refusals.
+func (c *Client) askAtHome(ctx context.Context, server knownServer, q question, fields map[string]any, current []*answer) ([]*answer, error) {
+	if server.region != "" {
+		fields = maps.Clone(fields)
+		fields["region"] = server.region
+	} else if !q.sameCluster {
+		q.endpoints = []*endpoint{server.endpoint}
+	}
+	q.sameCluster = true
+	answers, err := c.ask(ctx, q.with(fields, current))
+	var failure *Error
+	if errors.As(err, &failure) && !failure.isOutage() {
+		return nil, nil
+	}
+	return answers, err
 }
 
 // ask returns the best answer first.
@@ -150,7 +174,7 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 					answers = append(answers, o.answer)
 					slices.SortStableFunc(answers, bestFirst)
 					isDone = answers[0].isFound() || q.sameCluster || (!q.asksAll() && o.answer.rank() > rankUnknown)
-				case isCanceled(ctx), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
+				case isCanceled(ctx), isShared(err), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
 					return nil, withContext(ctx, err)
 				}
 			}
@@ -222,6 +246,9 @@ func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration,
 		if q.asksAll() && (wasDown || waitsAgain) {
 			e.isSilent.Store(e.isDown())
 		}
+	}
+	if err == nil && q.early != nil {
+		q.early.add(ctx, a)
 	}
 	return outcome{a, err}
 }

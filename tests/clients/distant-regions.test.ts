@@ -222,3 +222,24 @@ test("getMatch waits for a slow region that has the current server", () =>
     for (const peer of home.peers.values()) peer.faults = { responseDelayMs: 800 };
     expect(await clientOf("eu").getMatch(named("m"))).toMatchObject({ name });
   }));
+
+test.for(LAYOUTS)("a silent region delays a confirmation by about a second at most: %s", (layout) =>
+  inRegions(layout, TWO, 150, async (context) => {
+    const { name } = await clientOf("eu").allocate({ ...named("m"), claimTimeoutSeconds: 10 });
+    kill(context, "us", "silent");
+    const confirming = (layout === "hub" ? clientOf("eu") : clientOf(...TWO)).confirm(named("m"));
+    await context.timeline.sleep(1100);
+    expect(await isPending(context, name)).toBe(false);
+    await confirming;
+  }),
+);
+
+test("a silent URL does not get a server confirmed that is known to be replaced", () =>
+  inRegions("URLs", SIX.slice(0, 3), 150, async (context) => {
+    const request = { ...named("m"), claimTimeoutSeconds: 60 };
+    const lost = await clientOf("eu").allocate(request);
+    const { name } = await clientOf("us").allocate({ ...request, replaces: lost.name });
+    kill(context, "ap", "silent");
+    await clientOf("eu", "us", "ap").confirm(named("m"));
+    expect([await isPending(context, lost.name), await isPending(context, name)]).toEqual([true, false]);
+  }));

@@ -33,6 +33,8 @@ export class FaultProxy {
   /** For the next lookups of a match, which the other faults leave alone. */
   readonly lookupFaults: Fault[] = [];
   lookupDelayMs = 0;
+  /** Lookups are held until this resolves. */
+  lookupGate: Promise<void> | undefined;
   /** Accepts connections, and neither forwards nor responds. */
   isSilent = false;
   /** Hides Stadion's headers and ignores its additions to a request, as Agones does. */
@@ -94,7 +96,7 @@ export class FaultProxy {
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
       if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
       await this.gate;
-    } else if (method === "POST" && this.lookupDelayMs) await sleep(this.lookupDelayMs);
+    } else if (method === "POST") await (this.lookupDelayMs ? sleep(this.lookupDelayMs) : this.lookupGate);
     if (this.isSilent) return;
     if (fault === "dropped") return void socket.destroy();
     if (typeof fault === "object") return void response.writeHead(fault.status, fault.headers).end(fault.body);

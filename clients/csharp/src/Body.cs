@@ -28,7 +28,7 @@ internal sealed record Body
     public Dictionary<string, string>? Labels { get; init; }
     public Dictionary<string, string>? Annotations { get; init; }
     public int Generation { get; init; }
-    public Body[]? Servers { get; init; }
+    public ServerBody[]? Servers { get; init; }
     public string? Nonce { get; init; }
     public bool Shared { get; init; }
     public bool Draining { get; init; }
@@ -91,6 +91,8 @@ internal sealed record Body
         Counters = Counters ?? [],
     };
 
+    /// <summary>Its state is not a MatchState, because it can be Replaced.</summary>
+    public sealed record ServerBody(string? State, string? GameServerName, string? MatchUid, int Generation);
     public sealed record PortBody(string Name = "", int Port = 0);
     public sealed record ListBody(string[]? Values, int Count, long Capacity);
     public sealed record MetadataBody(Dictionary<string, string>? Labels, Dictionary<string, string>? Annotations);

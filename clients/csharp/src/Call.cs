@@ -162,9 +162,11 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     /// <summary>Makes sure that the endpoint responds, if that is in doubt, and that it supports the request.</summary>
     private async Task<AllocatorException?> PrepareAsync(Endpoint endpoint, bool isLast)
     {
+        // A repeated probe leaves time for the other endpoints, which may have recovered.
+        var isLastChance = isLast && !IsSearch && (round == 0 || open.Count == 1);
         // During a load, a silent endpoint looks like one that works.
         if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has) || plan.LoadMs > 0)
-            && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLast && !IsSearch), context.Cancellation).ConfigureAwait(false) is { } error)
+            && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLastChance), context.Cancellation).ConfigureAwait(false) is { } error)
             return error;
         var missing = plan.Needs.FirstOrDefault(feature => !endpoint.Has(feature));
         return missing is null ? null : Unsupported(endpoint, missing, "would ignore that part of the request");

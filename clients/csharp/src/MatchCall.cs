@@ -34,6 +34,9 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>False if the caller has other clusters to go on with.</summary>
     public bool RetriesUnavailable { get; init; } = true;
 
+    /// <summary>For the lookup before a confirmation. It gets each response as it arrives.</summary>
+    private EarlyConfirmation? Early { get; init; }
+
     private bool IsWrite => method is "confirm" or "end";
 
     private bool AsksAll => !IsExact && !context.SameCluster && context.Endpoints.Count > 1;
@@ -45,33 +48,54 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     public async Task<Answer> RunAsync(KnownServer? own = null)
     {
         var known = method == "confirm" && AsksAll ? await ResolveAsync().ConfigureAwait(false) : [];
-        await AskClustersAsync().ConfigureAwait(false);
+        try
+        {
+            await AskClustersAsync().ConfigureAwait(false);
+        }
+        catch (AllocatorException error) when (own is not null && IsShared(error))
+        {
+            // The refusal may be that of a leaked server.
+            await AskAtHomeAsync(own).ConfigureAwait(false);
+            throw;
+        }
         var isReplaced = (current ?? Best.Body).Generation >= Home.Replacement;
         if (own is not null && !isReplaced && (method != "get" || own.FollowsFailover)) known.Add(own);
-        foreach (var (name, endpoint, region, _) in known)
-        {
-            if (answers.Exists(each => each.Body.GameServerName == name)) continue;
-            var hasRegion = !string.IsNullOrEmpty(region);
-            if (hasRegion) request["region"] = region;
-            var endpoints = hasRegion || context.SameCluster ? context.Endpoints : [endpoint];
-            var rest = context with { Endpoints = endpoints, SameCluster = true, TimeoutMs = deadline - Clock.NowMs };
-            try
-            {
-                answers.Add(await new MatchCall(method, request, rest) { current = current }.RunAsync().ConfigureAwait(false));
-            }
-            catch (AllocatorException error) when (!IsOutage(error))
-            {
-                // The match is no longer there.
-            }
-        }
+        foreach (var server in known)
+            if (!answers.Exists(each => each.Body.GameServerName == server.Name)) await AskAtHomeAsync(server).ConfigureAwait(false);
         return Best;
+    }
+
+    /// <summary>Asks only the cluster of a known server. Throws if that is unreachable.</summary>
+    private async Task AskAtHomeAsync(KnownServer server)
+    {
+        var (fields, hasRegion) = (request.DeepClone().AsObject(), !string.IsNullOrEmpty(server.Region));
+        if (hasRegion) fields["region"] = server.Region;
+        var endpoints = hasRegion || context.SameCluster ? context.Endpoints : [server.Endpoint];
+        var rest = context with { Endpoints = endpoints, SameCluster = true, TimeoutMs = deadline - Clock.NowMs };
+        try
+        {
+            answers.Add(await new MatchCall(method, fields, rest) { current = current }.RunAsync().ConfigureAwait(false));
+        }
+        catch (AllocatorException error) when (!IsOutage(error))
+        {
+            // The match is no longer there, or its server is shared.
+        }
+    }
+
+    /// <summary>A request that names its server marks no other as replaced.</summary>
+    private Task<object> ConfirmServerAsync(Body.ServerBody server, Endpoint endpoint)
+    {
+        var fields = request.DeepClone().AsObject();
+        (fields["gameServerName"], fields["matchUid"]) = (server.GameServerName, server.MatchUid);
+        return new MatchCall("confirm", fields, context).AskAsync(endpoint, Clock.NowMs + Call.FirstAttemptMs);
     }
 
     /// <summary>Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.</summary>
     private async Task<List<KnownServer>> ResolveAsync()
     {
         var brief = context with { TimeoutMs = Math.Min(context.TimeoutMs / 2, 2 * Call.FirstAttemptMs) };
-        var lookup = new MatchCall("resolve", request, brief) { RetriesUnavailable = false };
+        using var early = new EarlyConfirmation(context.TimeoutMs, ConfirmServerAsync);
+        var lookup = new MatchCall("resolve", request, brief) { RetriesUnavailable = false, Early = early };
         try
         {
             var (best, _) = await lookup.RunAsync().ConfigureAwait(false);
@@ -136,6 +160,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             endpoint.MarkDown(started);
             if (AsksAll && (wasDown || waitsAgain)) endpoint.IsSilent = endpoint.IsDown;
         }
+        if (outcome is Body body) Early?.Add(body, endpoint);
         return outcome;
     }
 
@@ -152,6 +177,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             return;
         }
         var error = (AllocatorException)outcome;
+        if (IsShared(error)) throw error;
         if (error is ServerEndedException ? context.SameCluster || IsExact : context.SameCluster && error is MatchNotFoundException) throw error;
         if (!(RetriesUnavailable ? IsOutage(error) : error is OverloadedException)) open.Remove(endpoint);
         if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;
@@ -205,6 +231,8 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>Whether it stands without the clusters that are unreachable. After a crash, the match may go on in one of them.</summary>
     private static bool IsFound(Body body) =>
         RankOf(body) == Rank.Running || body is { Result: EndResult.AlreadyEnded, EndReason: "MatchEnded" or "Completed" };
+
+    private static bool IsShared(AllocatorException error) => error.Reason == "SERVER_SHARED";
 
     private static bool IsOutage(object outcome) => outcome is UnavailableException or OutcomeUnknownException or OverloadedException;
 }

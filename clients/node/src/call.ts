@@ -249,7 +249,9 @@ export class Call {
     // During a load, a silent endpoint looks like one that works.
     if (endpoint.isDown || !endpoint.hasKeys || missing() || this.#plan.loadSeconds > 0) {
       signal?.throwIfAborted();
-      const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLast && !this.#isSearch), signal);
+      // A repeated probe leaves time for the other endpoints, which may have recovered.
+      const isLastChance = isLast && !this.#isSearch && (this.#round === 0 || this.#open.size === 1);
+      const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLastChance), signal);
       signal?.throwIfAborted();
       if (error) return error;
     }

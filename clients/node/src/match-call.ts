@@ -1,5 +1,6 @@
 /** One call of the match service. Every request is safe to repeat, so a call only has to combine what its clusters say. */
 import { type CallContext, FAIR_TIMEOUT_MS, FIRST_ATTEMPT_MS, isOneOf, type KnownServer, unsupported } from "./call.ts";
+import { EarlyConfirmation } from "./early-confirmation.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   AllocatorError,
@@ -24,6 +25,8 @@ export interface Question {
   readonly current?: Body | undefined;
   /** False if the caller has other clusters to go on with. */
   readonly retriesUnavailable?: boolean;
+  /** For the lookup before a confirmation. It gets each response as it arrives. */
+  readonly early?: EarlyConfirmation;
 }
 
 export interface Answer {
@@ -66,6 +69,8 @@ const isFound = ({ body }: Answer): boolean =>
 const isOutage = (outcome: unknown): boolean =>
   outcome instanceof AllocatorError && isOneOf(outcome, UnavailableError, OutcomeUnknownError, OverloadedError);
 
+const isShared = (error: unknown): boolean => error instanceof AllocatorError && error.reason === "SERVER_SHARED";
+
 const hasNoCurrent = (error: AllocatorError): boolean =>
   error instanceof ServerEndedError || error.reason === "UNSUPPORTED";
 
@@ -82,30 +87,52 @@ export async function askForMatch(question: Question, context: CallContext, own?
   const resolves = question.method === "confirm" && asksAll(question, context);
   const current = resolves ? await currentServers(question, context) : [];
   const ranked = { ...question, current: current[0]?.body };
-  const answers = await askClusters(ranked, resolves ? rest() : context);
+  const answers = await askClusters(ranked, resolves ? rest() : context).catch(async (error: unknown) => {
+    // The refusal may be that of a leaked server.
+    if (own && isShared(error)) await askAtHome(own, question, rest());
+    throw error;
+  });
   const known = current.map(({ body, endpoint }): KnownServer => ({ name: body.gameServerName, endpoint }));
   const isReplaced = generationOf(current[0] ?? answers[0]) >= REPLACEMENT;
   if (own && !isReplaced && (question.method !== "get" || own.followsFailover)) known.push(own);
-  for (const { name, endpoint, region } of known) {
-    if (answers.some(({ body }) => body.gameServerName === name)) continue;
-    const endpoints = region || context.sameCluster ? context.endpoints : [endpoint];
-    const atHome = region ? { ...ranked, body: { ...question.body, region } } : ranked;
-    try {
-      answers.push(...(await askClusters(atHome, { ...rest(), endpoints, sameCluster: true })));
-    } catch (error) {
-      if (isOutage(error) || !(error instanceof AllocatorError)) throw error;
-    }
-  }
+  for (const server of known)
+    if (!answers.some(({ body }) => body.gameServerName === server.name))
+      answers.push(...(await askAtHome(server, ranked, rest())));
   return answers.sort(bestFirst)[0];
+}
+
+/** Asks only the cluster of a known server. Rejects if that is unreachable, and ignores its refusals. */
+async function askAtHome(
+  { endpoint, region }: KnownServer,
+  question: Question,
+  context: CallContext,
+): Promise<Answer[]> {
+  const endpoints = region || context.sameCluster ? context.endpoints : [endpoint];
+  const atHome = region ? { ...question, body: { ...question.body, region } } : question;
+  try {
+    return await askClusters(atHome, { ...context, endpoints, sameCluster: true });
+  } catch (error) {
+    if (isOutage(error) || !(error instanceof AllocatorError)) throw error;
+    return [];
+  }
 }
 
 /** Separate clusters do not know each other's servers. Without the highest generation, each confirms its own. */
 async function currentServers(question: Question, context: CallContext): Promise<Answer[]> {
-  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs / 2, 2 * FIRST_ATTEMPT_MS) };
-  return askClusters({ ...question, method: "resolve", retriesUnavailable: false }, brief).then(
-    (all) => all.filter((each) => isFound(each) && generationOf(each) === generationOf(all[0])),
-    () => [],
+  const { timeoutMs, signal } = context;
+  const brief = { ...context, timeoutMs: Math.min(timeoutMs / 2, 2 * FIRST_ATTEMPT_MS) };
+  // A request that names its server marks no other as replaced.
+  const early = new EarlyConfirmation(timeoutMs, ({ gameServerName, matchUid }, endpoint) =>
+    ask(endpoint, { ...question, body: { ...question.body, gameServerName, matchUid } }, FIRST_ATTEMPT_MS, signal),
   );
+  try {
+    const all = await askClusters({ ...question, method: "resolve", retriesUnavailable: false, early }, brief);
+    return all.filter((each) => isFound(each) && generationOf(each) === generationOf(all[0]));
+  } catch {
+    return [];
+  } finally {
+    early.stop();
+  }
 }
 
 /** Resolves with the best answer first. */
@@ -179,6 +206,7 @@ class MatchCall {
       endpoint.markDown(started);
       if (this.#asksAll && (wasDown || waitsAgain)) endpoint.isSilent = endpoint.isDown;
     }
+    if (!(outcome instanceof AllocatorError)) this.#question.early?.add(outcome, endpoint);
     return outcome;
   }
 
@@ -195,6 +223,7 @@ class MatchCall {
       this.#open.delete(endpoint);
       return;
     }
+    if (isShared(outcome)) throw outcome;
     if (outcome instanceof ServerEndedError && (sameCluster || isExact)) throw outcome;
     if (outcome instanceof MatchNotFoundError && sameCluster) throw outcome;
     const isOpen = retriesUnavailable ? isOutage(outcome) : outcome instanceof OverloadedError;

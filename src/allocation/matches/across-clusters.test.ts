@@ -16,6 +16,7 @@ import type { AllocatorServiceOptions } from "../serve/allocator-service.ts";
 import { refusal, type ServeMatches } from "./service.ts";
 
 const match = { fleet: "arena", matchId: "m-1" };
+const GUEST = { matchId: "guest", selectors: [{ gameServerState: "Allocated" as const }] };
 const inRegion = (region: string) => ({
   multiClusterSetting: { enabled: true, policySelector: { matchLabels: { [REGION_LABEL]: region } } },
 });
@@ -161,6 +162,39 @@ test("no write succeeds without a region that says that it runs the match", asyn
   for (const { allocate } of [asia, us]) await allocate({ matchId: "m-1" });
   for (const method of ["confirmMatch", "endMatch"] as const)
     await expect(call(method, match)).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+  for (const { allocate } of [asia, us]) await allocate({ matchId: "m-2" });
+  await us.allocate(GUEST);
+  await expect(call("endMatch", { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+});
+
+test("a shared server's refusal outranks another region's outage", async () => {
+  const { call, us, asia } = await open({
+    matches: (...args) => clock.sleep(50).then(() => asia.matches(...args)) as Promise<never>,
+  });
+  const { gameServerName } = await asia.allocate({ matchId: "m-1" });
+  await asia.allocate(GUEST);
+  await us.service.close(0);
+  for (const request of [match, { ...match, gameServerName }])
+    await expect(call("endMatch", request)).rejects.toThrow("SERVER_SHARED");
+});
+
+test("a slow lookup does not hold up the best server so far, and a better one is confirmed too", async () => {
+  const lookup = Promise.withResolvers<void>();
+  const { call, us, asia } = await open({
+    matches: async (...args): Promise<never> => {
+      if (args[0] === "resolveMatch") await lookup.promise;
+      return asia.matches(...args) as Promise<never>;
+    },
+  });
+  const claimed = { matchId: "m-1", claimTimeoutSeconds: 30 };
+  const first = (await us.allocate(claimed)).gameServerName;
+  const { gameServerName } = await asia.allocate({ ...claimed, excludeServers: [first] });
+  const confirming = call("confirmMatch", match, { timeoutMs: 10_000 });
+  await eventually(async () => expect(readMatch(await us.get(first)).pendingClaim).toBeUndefined(), { every: 5 });
+  lookup.resolve();
+  expect(await confirming).toMatchObject({ gameServerName });
+  expect(readMatch(await asia.get(gameServerName)).pendingClaim).toBeUndefined();
+  expect(await us.call("getMatch", match)).toMatchObject({ endReason: "Replaced" });
 });
 
 test("a match is not called ended while the region that may have its replacement is down", async () => {

@@ -18,6 +18,7 @@ import { isExact, positionOf } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import { type FindPlaces, isLocal, type Place, Unsupported } from "./clusters.ts";
+import { EarlyConfirmation } from "./early-confirmation.ts";
 import { bestOf, fillPage, resolution } from "./match-message.ts";
 import {
   ambiguous,
@@ -60,6 +61,7 @@ const isRunning = ({ state }: Match): boolean => state !== "Ended";
 /** Whether a request has a match ID, but no server or match UID. Several clusters can then have a server for it. */
 const isById = (request: MatchRequest): boolean => Boolean(request.matchId) && !isExact(request);
 const isOutage = ({ error }: Failed): boolean => ["UNAVAILABLE", "OVERLOADED"].includes(reasonOf(error) ?? "");
+const isShared = ({ error }: Failed): boolean => reasonOf(error) === "SERVER_SHARED";
 const unreachableIn = (errors: readonly Failed[]): string[] =>
   errors.filter(isOutage).map(({ place }) => place.cluster);
 /** Whether the match is over everywhere. After any other end, such as a crash, it may go on in another cluster. */
@@ -149,7 +151,10 @@ export class AcrossClusters implements Handlers {
     throw (failure ?? ended[0] ?? errors[0])?.error ?? notFound(request);
   }
 
-  /** Ends the match wherever it runs. Once it is over, a cluster's outage fails the call only if that cluster is known to run it. */
+  /**
+   * Ends the match wherever it runs. Once it is over, or its server has refused, a cluster's outage counts only if that
+   * cluster is known to run it.
+   */
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
     const places = await this.#placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
@@ -159,6 +164,11 @@ export class AcrossClusters implements Handlers {
     const withResult = (result: string) => replies.find((each) => each.result === result);
     const response = withResult("Ended") ?? withResult("AlreadyEnded");
     if (response && !isById(request)) return response;
+    const shared = errors.find(isShared);
+    if (shared) {
+      const others = isById(request) ? await this.#withoutOutages(errors, narrowed, call) : [];
+      throw (others.find(isOutage) ?? shared).error;
+    }
     const unsure = response && isOver(response) ? await this.#withoutOutages(errors, narrowed, call) : errors;
     const failure = await this.#blockingFailure(unsure, narrowed, call);
     if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
@@ -199,9 +209,18 @@ export class AcrossClusters implements Handlers {
   }
 
   /** Asks each place's cache for the servers of a match ID, within a third of the remaining time. */
-  #resolve(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Replies<ResolveMatchResponse>> {
+  #resolve(
+    places: readonly Place[],
+    request: MatchRequest,
+    call: MatchCall,
+    early?: EarlyConfirmation,
+  ): Promise<Replies<ResolveMatchResponse>> {
     const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
-    return this.#ask(places, "resolveMatch", request, brief, ({ state }) => state === "Running", true);
+    const isFound = (reply: ResolveMatchResponse, place: Place): boolean => {
+      early?.add(reply, place);
+      return reply.state === "Running";
+    };
+    return this.#ask(places, "resolveMatch", request, brief, isFound, true);
   }
 
   /**
@@ -213,7 +232,12 @@ export class AcrossClusters implements Handlers {
     request: MatchRequest,
     call: MatchCall,
   ): Promise<{ places: Place[]; homes: Map<string, Place> }> {
-    const { values } = await this.#resolve(places, request, call);
+    // A request that names its server marks no other as replaced.
+    const early = new EarlyConfirmation(this.#clock, request.generation, ({ gameServerName, matchUid }, place) =>
+      this.#ask([place], "confirmMatch", { ...request, gameServerName, matchUid }, call, () => true),
+    );
+    const { values } = await this.#resolve(places, request, call, early);
+    early.stop();
     const running = values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
     const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
     const found = resolution(running);
@@ -317,15 +341,15 @@ export class AcrossClusters implements Handlers {
   /**
    * Sends a call to all places at once, and collects their replies.
    *
-   * After a reply for which `isFound` is true, the others get `GRACE_MS`, and unreachable ones get no more time. Their
-   * calls continue, but they are reported as silent.
+   * After a reply for which `isFound` is true, or a shared server's refusal, the others get `GRACE_MS`, and unreachable
+   * ones get no more time. Their calls continue, but they are reported as silent.
    */
   async #ask<M extends Method>(
     places: readonly Place[],
     method: M,
     request: Input<M>,
     call: MatchCall,
-    isFound: (value: Output<M>) => boolean,
+    isFound: (value: Output<M>, place: Place) => boolean,
     cacheOnly = false,
   ): Promise<Replies<Output<M>>> {
     const values: { place: Place; value: Output<M> }[] = [];
@@ -346,9 +370,10 @@ export class AcrossClusters implements Handlers {
           place.serve(method, sent, { ...call, deadline, signal }),
         );
         values.push({ place, value });
-        if (isFound(value)) cancel ??= this.#clock.after(graceMs, done.resolve);
+        if (isFound(value, place)) cancel ??= this.#clock.after(graceMs, done.resolve);
       } catch (error) {
         if (reasonOf(error) !== "MATCH_NOT_FOUND") errors.push(error === TIMED_OUT ? silent(place) : { place, error });
+        if (isShared({ place, error })) cancel ??= this.#clock.after(graceMs, done.resolve);
       }
       pending.delete(place);
       if (pending.size === 0 || (cancel && (isOnlyOne || [...pending].every(isUnreachable)))) done.resolve();

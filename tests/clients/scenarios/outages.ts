@@ -5,13 +5,14 @@ import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { editServer } from "#tests/controller-harness/matches.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
-import { Cluster } from "../clusters.ts";
+import { Cluster, POLL } from "../clusters.ts";
 import type { Request } from "../driver.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const match = { fleet: "arena", matchId: "m" };
 const CLAIMED = { ...match, claimTimeoutSeconds: 60 };
 const REJOIN: Request = { fleet: "arena", selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] };
+const GUEST: Request = { fleet: "arena", matchId: "guest", selectors: [{ gameServerState: "Allocated" }] };
 const BRIEFLY = { timeoutMs: 600 };
 const UNAVAILABLE = { kind: "Unavailable" };
 
@@ -31,6 +32,62 @@ export const OUTAGES: Scenarios = {
     await (await open({ url })).confirm(match);
     expect(await isConfirmed(us, "us-1")).toBe(true);
     for (const result of ["Ended", "AlreadyEnded"]) expect(await (await open({ url })).endMatch(match)).toBe(result);
+  },
+
+  async "a silent last URL leaves time for one that has recovered"(open) {
+    const { near, far, url } = await twoClusters();
+    far.always = { status: 503, body: "no healthy upstream" };
+    // Each round tries a URL twice. The last URL goes silent in the second round.
+    near.faults.push("dropped", "dropped", "dropped", "lost");
+    near.beforeLoss = async () => {
+      far.isSilent = true;
+    };
+    expect((await (await open({ url, timeoutMs: 3000 })).allocate({ fleet: "arena" })).name).toMatch(/^eu/);
+  },
+
+  async "a slow lookup does not hold up the best server so far, and a better one is confirmed too"(open) {
+    const { eu, us, near, far, url } = await twoClusters();
+    const direct = await open({ url: near.url });
+    const lost = await direct.allocate(CLAIMED);
+    const best = await direct.allocate({ ...CLAIMED, replaces: lost.name });
+    await (await open({ url: far.url })).allocate({ ...CLAIMED, replaces: [lost.name, best.name] });
+    const lookup = Promise.withResolvers<void>();
+    far.lookupGate = lookup.promise;
+    const confirming = (await open({ url, timeoutMs: 4000 })).confirm(match);
+    await expect.poll(() => isConfirmed(eu, best.name), POLL).toBe(true);
+    expect(far.posts.filter((post) => post.url === "/matches/confirm")).toEqual([]);
+    lookup.resolve();
+    await confirming;
+    expect([await isConfirmed(eu, lost.name), await isConfirmed(us, "us-1")]).toEqual([false, true]);
+  },
+
+  async "a repeat finds a replacement that runs beside its lost server"(open) {
+    const { near, url } = await twoClusters();
+    const direct = await open({ url: near.url });
+    const { name } = await direct.allocate({ ...match, replaces: (await direct.allocate(match)).name });
+    expect(await (await open({ url: url.toReversed() })).allocate(match)).toMatchObject({ name });
+  },
+
+  async "a shared server's refusal outranks another cluster's outage"(open) {
+    const { far, url } = await twoClusters();
+    const client = await open({ url });
+    const result = await client.allocate(match);
+    await client.allocate(GUEST);
+    far.close();
+    for (const caller of [client, await open({ url })])
+      for (const name of [match, result])
+        await expect(caller.endMatch(name, BRIEFLY)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
+  },
+
+  async "a leaked server's refusal does not keep a client from ending its own"(open) {
+    const { us, near, far, url } = await twoClusters();
+    const client = await open({ url });
+    near.faults.push("lost", "lost");
+    await client.allocate(match);
+    await (await open({ url: near.url })).allocate(GUEST);
+    far.faults.push(...Array(3).fill({ status: 503, body: "no healthy upstream" }));
+    await expect(client.endMatch(match)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
+    expect(await us.allocated()).toEqual([]);
   },
 
   async "a crashed match is not called ended while its replacement may be in a dead cluster"(open) {

@@ -245,7 +245,9 @@ class Call:
 
         # During a load, a silent endpoint looks like one that works.
         is_in_doubt = endpoint.is_down or not endpoint.has_keys or missing() or self._plan.load_seconds
-        limit = self._limit(self._remaining, is_last and not self._is_search)
+        # A repeated probe leaves time for the other endpoints, which may have recovered.
+        is_last_chance = is_last and not self._is_search and (self._round == 0 or len(self._open) == 1)
+        limit = self._limit(self._remaining, is_last_chance)
         if is_in_doubt and (error := await endpoint.probe(limit, self._cancel)):
             return error
         if feature := missing():

@@ -3,10 +3,11 @@
 import json
 import math
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 
 from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, KnownServer, unsupported
+from ._early_confirmation import EarlyConfirmation
 from ._endpoint import Endpoint
 from ._home import REPLACEMENT
 from ._transport import TransportError
@@ -49,6 +50,8 @@ class Question:
     """False if the caller has other clusters to go on with."""
     current: Body | None = None
     """For a confirmation: the server with the highest generation in any cluster."""
+    early: EarlyConfirmation | None = None
+    """For the lookup before a confirmation. It gets each response as it arrives."""
 
 
 def _rank(body: Body) -> int:
@@ -79,30 +82,53 @@ async def ask_for_match(question: Question, context: Context, own: KnownServer |
     `own` is the server that this client got for the ID.
     """
     deadline = time.monotonic() + context.timeout
-    current: list[Answer] = []
-    if question.method == "confirm" and _asks_all(question, context):
-        # Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
-        with suppress(*PRECEDENCE, MatchNotFoundError):
-            brief = replace(context, timeout=min(context.timeout / 2, 2 * FIRST_ATTEMPT))
-            found = await ask_clusters(replace(question, method="resolve", retries_unavailable=False), brief)
-            highest = found[0][0].get("generation")
-            current = [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
-        question = replace(question, current=current[0][0] if current else None)
-        context = replace(context, timeout=deadline - time.monotonic())
-    answers = await ask_clusters(question, context)
+
+    def rest() -> Context:
+        return replace(context, timeout=deadline - time.monotonic())
+
+    resolves = question.method == "confirm" and _asks_all(question, context)
+    current = await _current_servers(question, context) if resolves else []
+    question = replace(question, current=current[0][0] if current else None)
+    try:
+        answers = await ask_clusters(question, rest() if resolves else context)
+    except InvalidRequestError as error:
+        # The refusal may be that of a leaked server.
+        if own and error.reason == "SERVER_SHARED":
+            await _ask_at_home(own, question, rest())
+        raise
     known = [KnownServer(body.get("gameServerName", ""), endpoint) for body, endpoint in current]
     is_replaced = (current or answers)[0][0].get("generation", 0) >= REPLACEMENT
     if own and not is_replaced and (question.method != "get" or own.follows_failover):
         known.append(own)
     for server in known:
-        if any(body.get("gameServerName") == server.name for body, _ in answers):
-            continue
-        endpoints = context.endpoints if server.region or context.same_cluster else [server.endpoint]
-        at_home = replace(question, body={**question.body, "region": server.region}) if server.region else question
-        rest = replace(context, endpoints=endpoints, same_cluster=True, timeout=deadline - time.monotonic())
-        with suppress(NotAuthorizedError, ServerEndedError, InvalidRequestError, MatchNotFoundError):
-            answers += await ask_clusters(at_home, rest)
+        if not any(body.get("gameServerName") == server.name for body, _ in answers):
+            answers += await _ask_at_home(server, question, rest())
     return max(answers, key=_precedence)
+
+
+async def _ask_at_home(server: KnownServer, question: Question, context: Context) -> list[Answer]:
+    """Asks only the cluster of a known server. Raises if that is unreachable, and ignores its refusals."""
+    endpoints = context.endpoints if server.region or context.same_cluster else [server.endpoint]
+    at_home = replace(question, body={**question.body, "region": server.region}) if server.region else question
+    with suppress(NotAuthorizedError, ServerEndedError, InvalidRequestError, MatchNotFoundError):
+        return await ask_clusters(at_home, replace(context, endpoints=endpoints, same_cluster=True))
+    return []
+
+
+async def _current_servers(question: Question, context: Context) -> list[Answer]:
+    """Separate clusters do not know each other's servers. Without the highest generation, each confirms its own."""
+
+    async def confirm(server: Body, endpoint: Endpoint) -> None:
+        # A request that names its server marks no other as replaced.
+        body = {**question.body, "gameServerName": server.get("gameServerName"), "matchUid": server.get("matchUid")}
+        await _ask(endpoint, replace(question, body=body), FIRST_ATTEMPT, context.cancel)
+
+    brief = replace(context, timeout=min(context.timeout / 2, 2 * FIRST_ATTEMPT))
+    with closing(EarlyConfirmation(context, confirm)) as early, suppress(*PRECEDENCE, MatchNotFoundError):
+        found = await ask_clusters(replace(question, method="resolve", retries_unavailable=False, early=early), brief)
+        highest = found[0][0].get("generation")
+        return [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
+    return []
 
 
 async def ask_clusters(question: Question, context: Context) -> list[Answer]:
@@ -168,6 +194,8 @@ class _MatchCall:
             endpoint.mark_down(started)
             if self._asks_all and (was_down or waits_again):
                 endpoint.is_silent = endpoint.is_down
+        if question.early and isinstance(outcome, dict):
+            question.early.add(outcome, endpoint)
         return outcome
 
     def _note(self, endpoint: Endpoint, outcome: Body | AllocatorError) -> None:
@@ -181,6 +209,8 @@ class _MatchCall:
             self._errors.pop(endpoint, None)
             self._open.remove(endpoint)
             return
+        if outcome.reason == "SERVER_SHARED":
+            raise outcome
         if isinstance(outcome, ServerEndedError) and (same_cluster or self._question.is_exact):
             raise outcome
         if isinstance(outcome, MatchNotFoundError) and same_cluster:
