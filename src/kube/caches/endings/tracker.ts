@@ -83,6 +83,18 @@ interface EndingVerdict {
   readonly hasPod: boolean;
 }
 
+/** A server that has not been seen to end. */
+interface Living {
+  /** Of the current run. */
+  timing: Timing;
+  /** The labels of the previous run. The reset removes them before that run's process can fail to stop. */
+  lastLabels?: Ending["labels"];
+  /** The last version of its Pod, if that has disappeared. */
+  lostPod?: Pod;
+  /** For a bystander: the versions of its Pod since that began to stop, oldest first. */
+  podVersions?: readonly Pod[];
+}
+
 /** An ended server whose game may still be running. */
 interface Stopping extends EndingVerdict {
   readonly server: GameServer;
@@ -92,6 +104,12 @@ interface Stopping extends EndingVerdict {
   isTerminating: boolean;
   cancelTimeout: () => void;
   readonly settle: (ending: Ending) => void;
+}
+
+/** A server whose end is still to be reported. It has both parts only if an etcd restore brings it back while it stops. */
+interface TrackedServer {
+  readonly living?: Living;
+  readonly stopping?: Stopping;
 }
 
 /**
@@ -106,15 +124,8 @@ export class EndingTracker implements Runnable {
   readonly #matches: RecentMatches;
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
   readonly #firstListeners: ((end: ServerEnd) => void)[] = [];
-  /** The maps are keyed by the server's UID. */
-  readonly #timings = new Map<string | undefined, Timing | "ended">();
-  /** By a run's timing, the labels of the run before it. The reset removes them before that run's process can fail to stop. */
-  readonly #lastLabels = new WeakMap<Timing, Ending["labels"]>();
-  readonly #stopping = new Map<string | undefined, Stopping>();
-  /** The last version of each Pod that disappeared before its server ended. */
-  readonly #lostPods = new Map<string | undefined, Pod>();
-  /** For a bystander: the versions of each stopping Pod whose server has not been seen to end, oldest first. */
-  readonly #podVersions = new Map<string | undefined, Pod[]>();
+  /** By UID. */
+  readonly #servers = new Map<string | undefined, TrackedServer>();
 
   constructor(options: EndingTrackerOptions) {
     this.#options = options;
@@ -133,7 +144,7 @@ export class EndingTracker implements Runnable {
 
   /** What is known so far of a server that has ended and is not reported yet. */
   pending(uid: string | undefined): EndedServer | undefined {
-    const stopping = this.#stopping.get(uid);
+    const stopping = this.#servers.get(uid)?.stopping;
     return stopping && reportOf(stopping, this.#podOf(stopping.server));
   }
 
@@ -159,23 +170,24 @@ export class EndingTracker implements Runnable {
     await aborted(signal);
     for (const remove of removers) remove();
     // The next leader reports those of these servers that still exist.
-    for (const { cancelTimeout } of this.#stopping.values()) cancelTimeout();
+    for (const { stopping } of this.#servers.values()) stopping?.cancelTimeout();
   }
 
   #added(server: GameServer, isNew: boolean): void {
     this.#matches.observe(server);
+    const { uid } = server.metadata;
     if (hasEnded(server)) this.#end(undefined, server, undefined);
-    else this.#timings.set(server.metadata.uid, this.#timer.start(server, isNew));
+    else this.#servers.set(uid, { ...this.#servers.get(uid), living: { timing: this.#timer.start(server, isNew) } });
   }
 
   #changed(server: GameServer, old: GameServer): void {
     this.#matches.observe(server);
-    const timing = this.#timings.get(server.metadata.uid);
-    if (!timing || timing === "ended") return;
-    if (hasEnded(server)) this.#end(old, server, timing);
-    else if (runOf(server) > runOf(old) && !isTestServer(server)) this.#endRun(old, server, timing);
+    const living = this.#servers.get(server.metadata.uid)?.living;
+    if (!living) return;
+    if (hasEnded(server)) this.#end(old, server, living);
+    else if (runOf(server) > runOf(old) && !isTestServer(server)) this.#endRun(old, server, living);
     else {
-      this.#timer.changed(timing, old, server);
+      this.#timer.changed(living.timing, old, server);
       if (old.status?.state === "Allocated" && server.status?.state !== "Allocated")
         this.#announce(old, server, () => ({ reason: returnReason(old) }));
     }
@@ -194,32 +206,30 @@ export class EndingTracker implements Runnable {
     for (const listener of this.#firstListeners) listener({ before, after, current, settled });
   }
 
-  #endRun(last: GameServer, next: GameServer, timing: Timing): void {
+  #endRun(last: GameServer, next: GameServer, living: Living): void {
     const ended = resetAsShutdown(last, next);
     // A game may call Shutdown because its Pod is being deleted, before the SDK server knows that. No run follows then.
-    if (this.#wasPodStopping(next)) {
-      this.#end(last, ended, timing);
+    if (this.#wasPodStopping(next, living)) {
+      this.#end(last, ended, living);
       return;
     }
     const reason = storedEndReason(ended) ?? returnReason(last);
-    const ending = describeEnding({ ...this.#momentOf(last, ended, timing), reason, pod: undefined });
-    const nextTiming = this.#timer.start(next, true);
-    this.#timings.set(next.metadata.uid, nextTiming);
-    this.#lastLabels.set(nextTiming, ending.labels);
+    const ending = describeEnding({ ...this.#momentOf(last, ended, living), reason, pod: undefined });
+    living.timing = this.#timer.start(next, true);
+    living.lastLabels = ending.labels;
     this.#options.log.info({ gsKey: objectKey(last), ending }, "GameServer run ended");
     this.#announce(last, ended, () => ending);
     for (const listener of this.#listeners)
       listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
   }
 
-  #wasPodStopping(server: GameServer): boolean {
-    const { uid } = server.metadata;
-    return [...(this.#podVersions.get(uid) ?? []), this.#podOf(server) ?? this.#lostPods.get(uid)].some(
+  #wasPodStopping(server: GameServer, { podVersions = [], lostPod }: Living): boolean {
+    return [...podVersions, this.#podOf(server) ?? lostPod].some(
       (pod) => pod?.metadata.deletionTimestamp && !(this.#options.isBystander && isNewerVersion(pod, server)),
     );
   }
 
-  #momentOf(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): Moment {
+  #momentOf(before: GameServer | undefined, server: GameServer, living: Living | undefined): Moment {
     const { informers, clock } = this.#options;
     const { namespace, labels } = server.metadata;
     return {
@@ -227,8 +237,8 @@ export class EndingTracker implements Runnable {
       server,
       set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
       fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
-      stateSeconds: before && timing && this.#timer.stop(timing, before),
-      runLabels: timing && endedBetweenRuns(server) ? this.#lastLabels.get(timing) : undefined,
+      stateSeconds: before && living && this.#timer.stop(living.timing, before),
+      runLabels: endedBetweenRuns(server) ? living?.lastLabels : undefined,
       now: clock.now(),
     };
   }
@@ -236,30 +246,26 @@ export class EndingTracker implements Runnable {
   #deleted(server: GameServer): void {
     this.#matches.observe(server, true);
     const { uid } = server.metadata;
-    const timing = this.#timings.get(uid);
-    if (timing && timing !== "ended") this.#end(server, server, timing);
+    const living = this.#servers.get(uid)?.living;
+    if (living) this.#end(server, server, living);
     // The Pod's last status comes through another watch, and may still be on its way.
     if (!this.#podOf(server)) this.#report(uid, undefined);
-    this.#timings.delete(uid);
   }
 
-  #end(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): void {
+  #end(before: GameServer | undefined, server: GameServer, living: Living | undefined): void {
     const { informers, isBystander } = this.#options;
     const { uid } = server.metadata;
     const cachedPod = this.#podOf(server);
-    const pod = cachedPod ?? this.#lostPods.get(uid);
-    this.#lostPods.delete(uid);
-    this.#timings.set(uid, "ended");
+    const pod = cachedPod ?? living?.lostPod;
     const node = informers.nodes.synced ? informers.nodes.lister.get(server.status?.nodeName ?? "") : "unknown";
-    const moment = this.#momentOf(before, server, timing);
+    const moment = this.#momentOf(before, server, living);
     // A deletion that followed the ending did not cause it.
     const decide = (seen: Pod | undefined): EndingVerdict =>
       verdictOf(moment, {
         node,
         pod: isBystander && seen && isNewerVersion(seen, server) ? withDeletion(seen, undefined) : seen,
       });
-    const versions = pod && isBystander ? [...(this.#podVersions.get(uid) ?? []), pod] : [];
-    this.#podVersions.delete(uid);
+    const versions = pod && isBystander ? [...(living?.podVersions ?? []), pod] : [];
     const verdict = decide(versions.findLast((each) => !isNewerVersion(each, server)) ?? pod);
     const cancelTimeout = this.#reportAfter(EXIT_WAIT_MS, server);
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -269,7 +275,7 @@ export class EndingTracker implements Runnable {
       resolve();
     };
     const stopping = { ...verdict, server, decide, isTerminating: false, cancelTimeout, settle };
-    this.#stopping.set(uid, stopping);
+    this.#servers.set(uid, { stopping });
     if (before) this.#announce(before, server, () => final ?? reportOf(stopping, this.#podOf(server)).ending, promise);
     // A lost node reports no exit.
     if (cachedPod && verdict.ending.reason !== "NodeLost") this.#podChanged(cachedPod);
@@ -283,16 +289,15 @@ export class EndingTracker implements Runnable {
   /** The Pod watch may be ahead, and then the cache no longer has the version from when the server ended. */
   #keepVersion(pod: Pod, old: Pod): void {
     if (!this.#options.isBystander) return;
-    const uid = controllerOf(pod)?.uid;
+    const living = this.#servers.get(controllerOf(pod)?.uid)?.living;
     const hasExit = pod.status?.containerStatuses?.some(({ state }) => state?.terminated);
-    if (typeof this.#timings.get(uid) !== "object" || !(pod.metadata.deletionTimestamp || hasExit)) return;
-    this.#podVersions.set(uid, [...(this.#podVersions.get(uid) ?? [old]), pod].slice(-MAX_POD_VERSIONS));
+    if (!living || !(pod.metadata.deletionTimestamp || hasExit)) return;
+    living.podVersions = [...(living.podVersions ?? [old]), pod].slice(-MAX_POD_VERSIONS);
   }
 
   #podChanged(pod: Pod): void {
-    if (this.#stopping.size === 0) return;
     const uid = controllerOf(pod)?.uid;
-    const stopping = this.#stopping.get(uid);
+    const stopping = this.#servers.get(uid)?.stopping;
     if (!stopping) return;
     if (this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(pod));
     stopping.exit ??= gameExit(stopping.server, pod);
@@ -311,10 +316,10 @@ export class EndingTracker implements Runnable {
   #podDeleted(pod: Pod): void {
     const uid = controllerOf(pod)?.uid;
     const lost = withDeletion(pod, pod.metadata.deletionTimestamp ?? timeText(this.#options.clock.now()));
-    const stopping = this.#stopping.get(uid);
+    const { living, stopping } = this.#servers.get(uid) ?? {};
     if (stopping && this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(lost));
     this.#report(uid, pod);
-    if (typeof this.#timings.get(uid) === "object") this.#lostPods.set(uid, lost);
+    if (living) living.lostPod = lost;
   }
 
   #isLateEvidence({ server, hasPod }: Stopping, pod: Pod): boolean {
@@ -322,9 +327,10 @@ export class EndingTracker implements Runnable {
   }
 
   #report(uid: string | undefined, pod: Pod | undefined): void {
-    const stopping = this.#stopping.get(uid);
+    const { living, stopping } = this.#servers.get(uid) ?? {};
     if (!stopping) return;
-    this.#stopping.delete(uid);
+    if (living) this.#servers.set(uid, { living });
+    else this.#servers.delete(uid);
     stopping.cancelTimeout();
     const report = reportOf(stopping, pod);
     stopping.settle(report.ending);
