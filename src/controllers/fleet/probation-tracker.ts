@@ -1,0 +1,112 @@
+import { REPLACES_ANNOTATION } from "#api/agones/constants.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isTerminal } from "#api/agones/gameserver/predicates.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { END_REASONS } from "#api/endings/end-reason.ts";
+import { objectKey } from "#api/meta/object.ts";
+import { byAge } from "#api/meta/object-order.ts";
+import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { ControllerInformers } from "../informers.ts";
+import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
+import type { Revisions } from "./decide-revision.ts";
+import type { LaunchBlame } from "./launch-blame.ts";
+
+type Probation = Pick<Observation, "readyFor" | "busyFor" | "completed" | "hasSurvived" | "earlyFailure">;
+
+/** Tracks how long the new servers of one rollout stay up, and how they end. Times are monotonic. */
+export class ProbationTracker {
+  readonly #informers: ControllerInformers;
+  readonly #clock: Clock;
+  readonly #blame: LaunchBlame;
+  #probationMs = 0;
+  #healthCheckMs = 0;
+  /** By name, when each server, or the one that it replaced, was first seen Ready or in use. */
+  #upSince = new Map<string | undefined, number>();
+  #completed = 0;
+  /** When the server of the first completed match became Ready. */
+  #servingSince = Infinity;
+  /** A match was completed on a server that had outlived its health check. */
+  #hasOutlived = false;
+  #earlyFailure: string | undefined;
+
+  constructor(informers: ControllerInformers, clock: Clock, blame: LaunchBlame) {
+    this.#informers = informers;
+    this.#clock = clock;
+    this.#blame = blame;
+  }
+
+  /** Starts from the stored status. The oldest servers stay available, up to its count. */
+  resume(fleet: Fleet, { current, rollout }: Revisions, servers: readonly GameServer[], now: number): void {
+    const available = servers.toSorted(byAge).slice(0, rollout.availableReplicas ?? 0);
+    const since = now - (rollout.phase === "Blocked" ? probationMs(fleet, current) : minReadyMs(fleet));
+    this.#upSince = new Map(available.map(({ metadata }) => [metadata.name, since]));
+  }
+
+  /** Takes the servers that are Ready or in use, and returns the probation so far. */
+  observe(fleet: Fleet, { current }: Revisions, servers: readonly GameServer[], now: number): Probation {
+    this.#probationMs = probationMs(fleet, current);
+    this.#healthCheckMs = healthCheckMs(current);
+    this.#upSince = new Map(servers.map(({ metadata: { name } }) => [name, this.#upSince.get(name) ?? now]));
+    const upFor = (isReady: boolean): number[] =>
+      servers.filter(({ status }) => (status?.state === "Ready") === isReady).map((server) => this.#upMs(server, now));
+    return {
+      readyFor: upFor(true),
+      busyFor: upFor(false),
+      completed: this.#completed,
+      hasSurvived: this.#hasSurvived(now),
+      earlyFailure: this.#earlyFailure,
+    };
+  }
+
+  /** True if the server's uptime is already being counted. */
+  isUp(server: GameServer): boolean {
+    return this.#upSince.has(server.metadata.name);
+  }
+
+  /** Gives a replacement its predecessor's uptime, or no server would grow older than `lifetime.maxReadySeconds`. */
+  inheritUptime({ metadata: { name, annotations } }: GameServer): void {
+    const since = this.#upSince.get(annotations?.[REPLACES_ANNOTATION]);
+    if (since !== undefined) this.#upSince.getOrInsert(name, since);
+  }
+
+  /** Takes the end of a match, or of a server that was up. */
+  noteEnd(end: MatchEnd): void {
+    const { after } = end;
+    const outcome = matchOutcome(end);
+    if (outcome === "Failed" && this.#blame.isCallersFault(after)) return;
+    const now = this.#clock.monotonic();
+    const upMs = this.#upMs(after, now);
+    if (outcome === "Completed") {
+      if (upMs >= MIN_PROBATION_MS) this.#completed++;
+      this.#hasOutlived ||= upMs >= this.#healthCheckMs;
+      this.#servingSince = Math.min(this.#servingSince, now - upMs);
+    }
+    const failure = upMs < this.#probationMs && whyFailed(end, this.#informers.pods.lister.get(objectKey(after)));
+    if (failure) this.#earlyFailure = `${failure}; servers are failing shortly after becoming Ready`;
+    // Reset a reused server's uptime now, because its next run may be Ready before the fleet's next pass.
+    if (after.spec.reuse && outcome && isTerminal(after)) this.#upSince.delete(after.metadata.name);
+  }
+
+  #upMs(server: GameServer, now: number): number {
+    return now - (this.#upSince.get(server.metadata.name) ?? now);
+  }
+
+  /** True if the revision has stayed up for long enough to pass its probation. */
+  #hasSurvived(now: number): boolean {
+    const before = now - this.#probationMs;
+    // If matches are short, no server may live that long.
+    const hasServed = this.#servingSince <= before && this.#earlyFailure === undefined;
+    return this.#hasOutlived || hasServed || this.#upSince.values().some((since) => since <= before);
+  }
+}
+
+/** Describes why a server failed. Returns undefined unless the game is at fault. */
+function whyFailed({ after, reason }: MatchEnd, pod: Pod | undefined): string | undefined {
+  if (reason === "SdkStreamLost") return undefined;
+  if (after.status?.state === "Unhealthy")
+    return END_REASONS[reason].outcome === "Disrupted" ? undefined : whyNotReady(after, pod);
+  return reason === "LaunchFailed" ? "a game that an allocation started ended before it had loaded" : undefined;
+}
