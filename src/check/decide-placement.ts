@@ -13,7 +13,6 @@ export interface Placement
   readonly terms?: readonly NodeTerm[] | undefined;
 }
 
-export const OS_LABEL = "kubernetes.io/os";
 const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
 
 export function placementOf(spec: PodSpec | undefined): Placement {

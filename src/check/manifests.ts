@@ -1,9 +1,10 @@
 /** The servers that the check creates. */
 import { hash } from "node:crypto";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { OS_LABEL } from "#api/core/node.ts";
 import type { Container } from "#api/core/pod.ts";
 import { CHECK_PARAMETER } from "#api/stadion/check.ts";
-import { OS_LABEL, type Placement, podFields } from "./decide-placement.ts";
+import { type Placement, podFields } from "./decide-placement.ts";
 
 type Labels = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
 /** Which nodes a Pod accepts and prefers: node selectors, node affinity and tolerations. */
-import type { Node, Taint } from "./node.ts";
+import { type Node, OS_LABEL, type Taint } from "./node.ts";
 import type { Pod, PodSpec, Toleration } from "./pod.ts";
 import { isProcessNode } from "./pod-requests.ts";
 
@@ -39,7 +39,7 @@ export function nodeMatches(pod: Pick<Pod, "spec">, node: Node): boolean {
   return !required || (required.nodeSelectorTerms ?? []).some((term) => termMatches(term, node));
 }
 
-const OS_LABELS: readonly string[] = ["kubernetes.io/os", "beta.kubernetes.io/os"];
+const OS_LABELS: readonly string[] = [OS_LABEL, "beta.kubernetes.io/os"];
 
 export function requiresWindows(spec: PodSpec | undefined): boolean {
   if (!spec) return false;

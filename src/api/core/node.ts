@@ -2,6 +2,8 @@
 import type { KubeObject } from "../meta/object.ts";
 import type { ResourceList, TaintEffect } from "./pod.ts";
 
+export const OS_LABEL = "kubernetes.io/os";
+
 export type NodeAddressType = "Hostname" | "InternalIP" | "ExternalIP" | "InternalDNS" | "ExternalDNS";
 
 export interface NodeAddress {

@@ -1,11 +1,11 @@
 /** Decides which nodes are for games, and how the check's Pods get onto them. */
 import { isDeepStrictEqual } from "node:util";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import type { Node } from "#api/core/node.ts";
+import { type Node, OS_LABEL } from "#api/core/node.ts";
 import { nodeMatches, tolerates } from "#api/core/node-affinity.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
-import { OS_LABEL, type Placement, placementOf, podFields } from "../decide-placement.ts";
+import { type Placement, placementOf, podFields } from "../decide-placement.ts";
 import { decidePool, HOSTNAME_LABEL, lastingTaints, type Pool, selectedLabels } from "./decide-pools.ts";
 
 /** Running servers that have the same fleet and scheduling rules. */

@@ -1,6 +1,6 @@
 /** Decides which nodes are alike, so that a match on one can stand for the others. */
-import type { Node, Taint } from "#api/core/node.ts";
-import { OS_LABEL, type Placement } from "../decide-placement.ts";
+import { type Node, OS_LABEL, type Taint } from "#api/core/node.ts";
+import type { Placement } from "../decide-placement.ts";
 
 export interface Pool {
   /** The labels and taints that define the pool, in kubectl's notation. */

@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import type { Node } from "#api/core/node.ts";
+import { type Node, OS_LABEL } from "#api/core/node.ts";
 import type { Container } from "#api/core/pod.ts";
 import { builtIn, NAMESPACES, NODES, SECRETS, type Secret } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -84,7 +84,6 @@ const DEPLOYMENTS = builtIn<Deployment>("apps", "Deployment", "deployments", tru
 const CLUSTER_ROLES = builtIn<ClusterRole>("rbac.authorization.k8s.io", "ClusterRole", "clusterroles", false);
 const API_SERVICES = builtIn<KubeObject>("apiregistration.k8s.io", "APIService", "apiservices", false);
 const ALLOCATION_API = "v1.allocation.agones.dev";
-const OS_LABEL = "kubernetes.io/os";
 const COMPONENT = /^agones-(controller|extensions|allocator|processor|ping)$/;
 /** A release's Secret can be 1 MiB. */
 const RELEASE_PAGE = 10;
