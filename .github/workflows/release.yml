@@ -37,8 +37,16 @@ jobs:
       contents: read
     uses: ./.github/workflows/ci.yml
 
+  compatibility:
+    needs: version
+    permissions:
+      contents: read
+    uses: ./.github/workflows/job.yml
+    with:
+      job: compatibility
+
   attest:
-    needs: ci
+    needs: [ci, compatibility]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     environment: release

@@ -54,13 +54,17 @@ export interface Totals {
 export const runTests = (args: readonly string[], earlier?: Totals): boolean => reportTotals(runVitest(args, earlier));
 
 /** Prints `N passed, N failed`. Returns false if anything failed or nothing ran. */
-function reportTotals({ passed, failed }: Totals): boolean {
+export function reportTotals({ passed, failed }: Totals): boolean {
   console.log(`${passed} passed, ${failed} failed`);
   return failed === 0 && passed > 0;
 }
 
 /** Lists any failed tests under `Failures:`. */
-export function runVitest(args: readonly string[], earlier: Totals = { passed: 0, failed: 0 }): Totals {
+export function runVitest(
+  args: readonly string[],
+  earlier: Totals = { passed: 0, failed: 0 },
+  cwd: string = join(import.meta.dirname, "..", ".."),
+): Totals {
   const folder = mkdtempSync(join(tmpdir(), "stadion-test-"));
   const report = join(folder, "report.json");
   const { status } = spawnSync(
@@ -74,7 +78,7 @@ export function runVitest(args: readonly string[], earlier: Totals = { passed: 0
       `--outputFile.json=${report}`,
       ...args,
     ],
-    { stdio: "inherit", cwd: join(import.meta.dirname, "..", "..") },
+    { stdio: "inherit", cwd },
   );
 
   let passed = 0;

@@ -1,0 +1,63 @@
+/** Where the previous release's tests may differ from this checkout. See docs/releasing.md. */
+import type { Difference, Edit } from "./edits.ts";
+
+export const SINCE = "0.6.0";
+
+/** Each makes a test expect the new behaviour. */
+export const DIFFERENCES: readonly Difference[] = [];
+
+/** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
+export const REPAIRS: readonly Edit[] = [
+  {
+    why: "Idle servers at a removed address are replaced, and the test raced with that.",
+    file: "tests/system/host/start.test.ts",
+    from: "expect(await pids()).toEqual(before);\n    await cluster.stop();\n\n    await cluster.start();",
+    to: `expect(await pids()).toEqual(before);
+    await cluster.ask({
+      method: "PATCH",
+      path: "/apis/agones.dev/v1/namespaces/default/fleets/simple-game-server",
+      body: { metadata: { annotations: { "stadion.dev/move-idle-servers": "false" } } },
+      headers: { "content-type": "application/merge-patch+json" },
+    });
+    await cluster.stop();
+    await cluster.start();`,
+  },
+  {
+    why: "The forwarder is now a second program in the runner's image.",
+    file: "tests/system/games/launch.test.ts",
+    from: "const forwarder = new Program(",
+    to: '(await import("../../../tools/images/runner.ts")).compileForwarder(root);\nconst forwarder = new Program(',
+  },
+  {
+    why: "The test sent bare words in place of SDK calls. The forwarder now parses HTTP, as the SDK server always has.",
+    file: "tests/system/games/launch.test.ts",
+    from: `dead.write("shutdown", () => dead.destroy());
+    game.write("ping");
+    const calls: string[] = [];
+    await sleep(200);
+    const server = createServer({ allowHalfOpen: true }, (socket) => {
+      let received = "";
+      socket.on("data", (chunk) => {
+        received += chunk;
+        if (received === "ping") game.end();
+      });
+      socket.on("end", () => calls.push(received) && socket.end(\`\${received} pong\`));
+    }).listen(port, "127.0.0.2");
+    onTestFinished(() => void server.close());
+    expect(await text(game)).toBe("ping pong");
+    await eventually(() => expect(calls.toSorted()).toEqual(["", "ping"]));`,
+    to: String.raw`const post = (path) => "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    dead.write(post("/shutdown"), () => dead.destroy());
+    game.write(post("/ready"));
+    const calls = [];
+    await sleep(200);
+    const server = (await import("node:http")).createServer(({ method, url }, response) => {
+      if (method === "POST") calls.push(url);
+      response.end("pong");
+    }).listen(port, "127.0.0.2");
+    onTestFinished(() => void server.close());
+    expect(await text(game)).toContain("pong");
+    await sleep(200);
+    expect(calls).toEqual(["/ready"]);`,
+  },
+];
