@@ -22,6 +22,8 @@ export interface Failure {
 export type NodeAction = { readonly incident?: number } & (
   | { readonly type: "cordon" | "powerOff" | "deleteNode" }
   | { readonly type: "taint"; readonly key: string }
+  /** Games crash at their start from now on. This action takes the undisturbed node that last started a game instead. */
+  | { readonly type: "crashStarts" }
   /** The node cannot reach the API server, but players still reach its games. */
   | { readonly type: "partition"; readonly seconds: number }
 );

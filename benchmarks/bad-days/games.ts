@@ -29,6 +29,8 @@ export class Games {
   readonly deadNodes = new Set<string>();
   /** Nodes that cannot reach the API server. What they would report waits until they can. */
   readonly partitionedNodes = new Set<string>();
+  /** Nodes on which games crash instead of calling Ready. */
+  readonly badNodes = new Set<string>();
   readonly #day: Day;
   readonly #client: Client;
   readonly #time: Timeline;
@@ -67,6 +69,11 @@ export class Games {
 
   servers(state: GameServerState): readonly GameServer[] {
     return this.#servers.lister.list().filter(({ status }) => status?.state === state);
+  }
+
+  /** Higher for a node that has started a game more recently. */
+  lastStartOn(node: string): number {
+    return [...this.#games.values()].findLastIndex((game) => game.node === node);
   }
 
   buildOf(name: string): string | undefined {
@@ -111,7 +118,9 @@ export class Games {
     await Promise.all([this.#setStatus(name, running), time.sleep(startSeconds)]);
     const holdsLock = (): boolean => this.#games.values().find(({ state }) => state !== "gone") === game;
     if (hasLock) await time.until(() => holdsLock() || !this.isRunning(name));
-    const failure = failures?.find((each) => this.#applies(each, game));
+    const failure: Failure | undefined = this.badNodes.has(game.node)
+      ? {}
+      : failures?.find((each) => this.#applies(each, game));
     if (!failure || failure.afterReady) await this.#setState(name, "RequestReady");
     if (!failure || failure.hangs) return;
     await time.sleep(failure.afterReady ?? 0);

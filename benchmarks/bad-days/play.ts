@@ -117,7 +117,7 @@ class Play {
       case "rejoin":
         return this.#outcomes.set(step, await this.#join(step));
       default: {
-        const node = this.#disturbed.getOrInsertComputed(step.incident ?? 0, () => this.#busiestNode());
+        const node = this.#disturbed.getOrInsertComputed(step.incident ?? 0, () => this.#nodeFor(step));
         return node && this.#disturb(node, step);
       }
     }
@@ -133,6 +133,8 @@ class Play {
         return add("/spec/unschedulable", true);
       case "taint":
         return add("/spec/taints/-", { key: action.key, effect: "NoSchedule" });
+      case "crashStarts":
+        return this.#games.badNodes.add(node);
       case "deleteNode":
         deadNodes.add(node);
         return client.delete(NODES, "", node);
@@ -189,10 +191,15 @@ class Play {
     return this.#games.servers("Allocated").filter(({ status }) => status?.nodeName === node).length;
   }
 
-  /** The last undisturbed node is spared, because no system can serve without one. */
-  #busiestNode(): string | undefined {
+  /**
+   * Chooses by use, because the scheduler breaks ties at random: a fixed node would matter in one run and not in the next.
+   * The last undisturbed node is spared, because no system can serve without one.
+   */
+  #nodeFor({ type }: NodeAction): string | undefined {
     const disturbed = new Set(this.#disturbed.values());
     const nodes = this.#nodes.filter((node) => !disturbed.has(node));
-    return nodes.length > 1 ? nodes.sort((a, b) => this.#matchesOn(b) - this.#matchesOn(a))[0] : undefined;
+    const use = (node: string): number =>
+      type === "crashStarts" ? this.#games.lastStartOn(node) : this.#matchesOn(node);
+    return nodes.length > 1 ? nodes.sort((a, b) => use(b) - use(a))[0] : undefined;
   }
 }

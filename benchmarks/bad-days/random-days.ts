@@ -34,7 +34,7 @@ const RELEASES: readonly ((draw: Draw) => Incident)[] = [
 
 const FAULTS: readonly ((draw: Draw) => Incident)[] = [
   ({ at, seconds }) => ({ failures: [{ from: at, until: at + seconds }] }),
-  ({ at }) => ({ failures: [{ from: at, nodes: [0] }] }),
+  ({ at, incident }) => ({ events: [{ at, incident, type: "crashStarts" }] }),
   ({ at, incident }) => ({ events: [{ at, incident, type: "powerOff" }] }),
   ({ at, incident }) => ({ events: [{ at, incident, type: "cordon" }] }),
   ({ at, incident, seconds }) => ({ events: [{ at, incident, type: "partition", seconds }] }),
