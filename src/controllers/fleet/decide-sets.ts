@@ -1,5 +1,6 @@
 /** Decides how many servers each set of a fleet should have, and which sets are no longer needed. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { decideCarry, type Sizes } from "./decide-carry.ts";
 import { isBehind } from "./decide-health.ts";
@@ -36,8 +37,7 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
-  // An undone build may hold the room that the restored one needs.
-  const isIrreversible = lacksSafeguards(fleet, plan) && plan.rollout.restoredRevision === undefined;
+  const isIrreversible = lacksSafeguards(fleet, plan) && !blocksUndo(plan);
   const sizes = roll({ ...mature, old, fix, replacing, isDraining, isIrreversible }, sizing.keepsOne);
   return withOverflow(sizes, { ...plan, fleet });
 }
@@ -48,6 +48,12 @@ function lacksSafeguards(fleet: Fleet, { old, rollout }: RolloutPlan): boolean {
     set.spec.replicas > 0 && earlierRevisionOf(rollout, set)?.outcome === "Stable";
   return !safeguardsOf(fleet).fallsBack || (rollout.stableGameServerSet === undefined && old.some(isWorking));
 }
+
+/** True if an undone build serves nobody, and holds the room that the restored one needs. */
+const blocksUndo = ({ current, old, rollout }: RolloutPlan): boolean =>
+  rollout.restoredRevision !== undefined &&
+  startProblemWith(current, "ServersUnschedulable", "CreationRefused") !== undefined &&
+  old.map(replicaCounts).every(({ ready, busy }) => ready + busy === 0);
 
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {
   const readyReplicas = Math.max(0, (object.status?.readyReplicas ?? 0) - count);

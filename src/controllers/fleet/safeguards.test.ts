@@ -66,6 +66,16 @@ describe("a release", () => {
     expect(await traffic.ready()).toEqual(times(4, "good"));
   });
 
+  test("that works keeps serving through a rush, if it is undone to a build that no longer starts", async () => {
+    const { traffic, release } = await open(4, { matchMs: 10_000 });
+    await release("v2", 60_000);
+    traffic.behavesAs = (server) => (versionOf(server) === "good" ? "hangs" : undefined);
+    await release("good", 10_000);
+    for (let each = 0; each < 3; each++) await traffic.request();
+    await traffic.idle(50_000);
+    expect(await traffic.ready()).toEqual(times(3, "v2"));
+  });
+
   test("gives added replicas the new build", async () => {
     const { world, traffic, release } = await open(4);
     await release("hangs", 5000);
