@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -42,6 +43,9 @@ type link struct {
 	reader    *orderedReader
 	forwarder *forwarder
 	address   string
+	host      hostMask
+	// The last call was a unary one over HTTP/1.
+	mayPipeline atomic.Bool
 	// Holds a value while a call is connecting.
 	connecting chan struct{}
 	upstream   *upstream
@@ -102,8 +106,6 @@ func (f *forwarder) add(l *link) (excess *link) {
 	}
 	return excess
 }
-
-func (l *link) Read(into []byte) (int, error) { return l.reader.Read(into) }
 
 func (l *link) Close() error {
 	f := l.forwarder

@@ -79,6 +79,7 @@ func (f *forwarder) serve(listener net.Listener, address string) error {
 func route(w http.ResponseWriter, r *http.Request) {
 	c := r.Context().Value(linkKey{}).(*link).begin(w, r)
 	defer c.end()
+	c.link.mayPipeline.Store(false)
 	var err error
 	switch path := r.URL.Path; {
 	case !c.isAdmitted:
@@ -88,6 +89,7 @@ func route(w http.ResponseWriter, r *http.Request) {
 	case path == "/agones.dev.sdk.SDK/WatchGameServer", path == "/watch/gameserver" && !c.isWebSocket():
 		err = c.watch()
 	default:
+		c.link.mayPipeline.Store(!c.isGRPC() && !c.isWebSocket())
 		err = c.unary()
 	}
 	if err != nil {

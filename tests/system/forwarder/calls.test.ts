@@ -106,6 +106,22 @@ describe.runIf(canRun)("the forwarder", () => {
     await soon(() => expect(server.sockets.map(({ destroyed }) => destroyed)).toEqual([true]));
   });
 
+  test.for(["localhost", "http://localhost:9358"])(
+    "delivers a departed game's pipelined calls to %s, in order",
+    async (host) => {
+      const forwarder = await Forwarder.start();
+      const server = await serve(forwarder, "1");
+      const game = await forwarder.connect();
+      const bodies = Array.from({ length: 50 }, (_, at) => `{\n"value": "Host: ${at}"}`);
+      const requests = bodies.map(
+        (body) => `PUT /metadata/label HTTP/1.1\r\nHost: ${host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+      );
+      game.write(requests.join(""), () => game.destroy());
+      await soon(() => expect(server.calls.map(({ body }) => body)).toEqual(bodies));
+      await soon(() => expect(server.sockets.map(({ destroyed }) => destroyed)).toEqual([true]));
+    },
+  );
+
   test("repeats the reads that a crash has cut, and fails the writes", async () => {
     const forwarder = await Forwarder.start();
     const first = await serve(forwarder, "1", hang);
