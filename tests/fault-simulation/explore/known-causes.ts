@@ -179,11 +179,7 @@ export function wasSplitByEndedSpare(evidence: Evidence): boolean {
 const CONFIRM_LOOKUP_MS = 3000;
 
 /** Whether the match ended while a confirmation by ID waited for the dead region that its error names. */
-export function endedDuringLookup(
-  entry: EntryOf<"called">,
-  home: string | undefined,
-  { ofMatch, facts }: Evidence,
-): boolean {
+export function endedDuringLookup(entry: EntryOf<"called">, home: string | undefined, { facts }: Evidence): boolean {
   const { call, match, server, error, message, since } = entry;
   if (call !== "confirm" || server || error !== "UnavailableError") return false;
   const [dead] = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
@@ -191,6 +187,8 @@ export function endedDuringLookup(
   const played = facts.playing(match, since, since + 1)?.server;
   const lookupEnd = since + CONFIRM_LOOKUP_MS;
   // A match that timed out for lack of this confirmation is another failure.
-  const hasOtherCause = between(ofMatch, since, lookupEnd).some(({ type }) => type === "finished" || type === "fault");
+  const hasOtherCause = between(facts.ofServer(played), since, lookupEnd).some(
+    (each) => each.type === "fault" || (each.type === "finished" && each.match === match),
+  );
   return hasOtherCause && isEnding(facts.stateAt(played, lookupEnd)?.state ?? "");
 }

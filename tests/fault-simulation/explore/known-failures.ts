@@ -232,30 +232,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     }),
   },
   {
-    name: "a client waits for its silent last URL until the deadline, although the first has recovered",
-    rules: ["each request is served once the faults have stopped"],
-    features: ["dead-region", "restore"],
-    shows: ofCall(({ call, via, message, since, at }, _, { facts }) => {
-      const [restore] = select(facts.history, "fault", { fault: "restore" });
-      if (!restore || call !== "allocate" || via || !message?.includes("etcd was restored")) return false;
-      const served = select(between(facts.history, since, at), "stored", { by: "allocator", state: "Allocated" });
-      return (
-        since < restore.at + LONGEST_RESTORE_MS &&
-        served.some(({ server }) => facts.regionOf(server) === restore.region)
-      );
-    }),
-  },
-  {
-    name: "endMatch on a shared server reports another region's outage, instead of SERVER_SHARED",
-    rules: ["a call fails only because of a fault"],
-    features: ["backfill"],
-    shows: ofCall((entry, _, { ofMatch, facts }) => {
-      const { server } = select(ofMatch, "joined").at(-1) ?? {};
-      const isShared = facts.versions(server, entry.since).at(-1)?.request !== entry.match;
-      return entry.call === "end" && isShared && isHindered(entry, undefined, facts);
-    }),
-  },
-  {
     name: "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile",
     rules: ["a call fails only because of a fault"],
     features: ["keys", "claims", "dead-region"],
