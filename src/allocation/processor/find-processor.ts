@@ -8,11 +8,35 @@ import { CONNECT_TIMEOUT_MS, type ProcessorStream } from "./processor-stream.ts"
 export const SILENCE_MS = 1000;
 /** How much later than a standby the leader may respond, and still be chosen. */
 const HEAD_START_MS = 100;
+const LOOKUP_MS = 100;
 
 /** Every `ip:port` that a host name resolves to. */
 export async function resolveAll(host: string, port: number): Promise<string[]> {
   const found = await lookup(host, { all: true });
   return found.map(({ address, family }) => (family === 6 ? `[${address}]:${port}` : `${address}:${port}`));
+}
+
+type Resolve = () => Promise<readonly string[]>;
+
+/** Returns the last addresses if a lookup is slow or fails, because a DNS server can be lost with the leader's node. */
+export function withLastResult(resolve: Resolve, clock: Clock): Resolve {
+  let last: readonly string[] | undefined;
+  let running: ReturnType<Resolve> | undefined;
+  const refresh = async (): ReturnType<Resolve> => {
+    last = await resolve().finally(() => {
+      running = undefined;
+    });
+    return last;
+  };
+  return () => {
+    running ??= refresh();
+    const [fresh, known] = [running, last];
+    return known
+      ? Deadline.after(clock, LOOKUP_MS)
+          .run(undefined, () => fresh)
+          .catch(() => known)
+      : fresh;
+  };
 }
 
 /** Whether the processor still responds. A leader that sends pulls needs no health check. */
@@ -29,8 +53,6 @@ export async function isResponding(stream: ProcessorStream, signal: AbortSignal,
 
 interface Search {
   readonly acceptsStandby: boolean;
-  /** As a standby, this one is the last choice: a leader that has lost its lease may have lost the API server. */
-  readonly lastAddress: string | undefined;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
@@ -38,14 +60,15 @@ interface Search {
 /** Resolves with the leader's stream, or else a standby's, and closes the others. A silent processor delays neither. */
 export async function findProcessor(
   streams: readonly ProcessorStream[],
-  { acceptsStandby, lastAddress, signal, clock }: Search,
+  { acceptsStandby, signal, clock }: Search,
 ): Promise<ProcessorStream | undefined> {
   const check = async (stream: ProcessorStream, limit: AbortSignal): Promise<ProcessorStream> => {
     await stream.checkHealth(limit);
     if (stream.isLeader) return stream;
-    // A standby sends no pull while it starts, and those of Agones and of Stadion up to 0.6.0 never do.
-    if (!acceptsStandby || !(await stream.accepted)) throw new Error("not the leader");
-    await clock.sleep(stream.address === lastAddress ? 2 * HEAD_START_MS : HEAD_START_MS, limit);
+    if (!acceptsStandby) throw new Error("not the leader");
+    // A standby pulls only if it can allocate. Those of Agones, and of Stadion up to 0.6.0, never do.
+    const [isAccepted] = await Promise.all([stream.accepted, clock.sleep(HEAD_START_MS, limit)]);
+    if (!isAccepted) throw new Error("not serving");
     return stream;
   };
   // A client does not check its standby during the search, so that search is shorter.

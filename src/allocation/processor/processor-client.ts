@@ -10,7 +10,7 @@ import { type Call, waitSecondsOf } from "../call.ts";
 import { failure, failureOf, isOverload } from "../failure.ts";
 import { type Allocate, cancelled, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { toRequest } from "../protocol/request.ts";
-import { findProcessor, isResponding, SILENCE_MS } from "./find-processor.ts";
+import { findProcessor, isResponding, SILENCE_MS, withLastResult } from "./find-processor.ts";
 import { ProcessorStream, type StreamOptions } from "./processor-stream.ts";
 import { unwrap } from "./protocol.ts";
 
@@ -29,8 +29,8 @@ interface Pending {
   readonly settle: (outcome: Outcome) => void;
   /** Where it was last sent. */
   stream?: ProcessorStream;
-  /** A processor that was lost may have allocated for its key. */
-  inDoubt?: boolean;
+  /** The earlier streams whose processors may have allocated for its key. */
+  doubts?: Set<ProcessorStream>;
 }
 
 const LOST = failed(
@@ -60,7 +60,7 @@ export class ProcessorClient implements Runnable {
   readonly #retired = new Set<ProcessorStream>();
 
   constructor(options: ProcessorClientOptions) {
-    this.#options = options;
+    this.#options = { ...options, addresses: withLastResult(options.addresses, options.clock) };
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -75,7 +75,7 @@ export class ProcessorClient implements Runnable {
         hasWarned = true;
       }
       for (const stream of this.#retired)
-        if (!this.#sent.values().some((pending) => pending.stream === stream)) {
+        if (!this.#sent.values().some((pending) => pending.stream === stream || pending.doubts?.has(stream))) {
           this.#retired.delete(stream);
           stream.close();
         }
@@ -94,8 +94,7 @@ export class ProcessorClient implements Runnable {
     const candidates = addresses
       .filter((address) => address !== last?.address || last.closed.aborted)
       .map((address) => this.#open(address));
-    const search = { acceptsStandby: !isServed, lastAddress: last?.address, signal, clock };
-    const next = await findProcessor(candidates, search);
+    const next = await findProcessor(candidates, { acceptsStandby: !isServed, signal, clock });
     if (!next && !isServed) throw new Error(`no processor serves at ${addresses.join(", ")}`);
     if (!next) return;
     log.info({ address: next.address, isLeader: next.isLeader }, "connected to the processor");
@@ -148,7 +147,7 @@ export class ProcessorClient implements Runnable {
     this.#sent.delete(id);
     if (outcome.type === "allocated") return outcome;
     const ended = outcome.failure.code === "Canceled" && signal.aborted ? cancelled(outcome, signal.reason) : outcome;
-    if (!pending.inDoubt) return ended;
+    if (!pending.doubts?.size) return ended;
     // The message of an overload says that nothing was allocated.
     return isOverload(ended.failure) ? LOST : failed(ended.failure, true);
   }
@@ -167,7 +166,7 @@ export class ProcessorClient implements Runnable {
       const { arrived, caller, deadline, dryRun, hasAlternative } = pending.call;
       const { remainingMs } = deadline;
       // A request that is sent again is a retry, and must not restart a match that was ended meanwhile.
-      const retryMs = (caller.hint?.retryMs ?? 0) + (pending.inDoubt ? Math.ceil(clock.monotonic() - arrived) : 0);
+      const retryMs = (caller.hint?.retryMs ?? 0) + (pending.doubts?.size ? Math.ceil(clock.monotonic() - arrived) : 0);
       requests.push({
         namespaces: caller.namespaces?.slice(),
         viaApiServer: caller.viaApiServer,
@@ -191,9 +190,12 @@ export class ProcessorClient implements Runnable {
   #receive(stream: ProcessorStream, responses: readonly ResponseWrapper[]): void {
     for (const response of responses) {
       const pending = this.#sent.get(response.requestId);
-      if (pending?.stream !== stream) continue;
-      pending.settle(unwrap(pending.allocation, response));
-      this.#sent.delete(response.requestId);
+      if (!pending) continue;
+      const outcome = unwrap(pending.allocation, response);
+      if (pending.stream === stream) {
+        pending.settle(outcome);
+        this.#sent.delete(response.requestId);
+      } else if (outcome.type === "refused") pending.doubts?.delete(stream);
     }
   }
 
@@ -206,7 +208,7 @@ export class ProcessorClient implements Runnable {
       if (pending.stream !== stream || (why === "silent" && !isSafe)) continue;
       this.#sent.delete(id);
       if (why === "silent") stream.outbox.send({ case: "cancelRequestId", value: id });
-      pending.inDoubt ||= !hadNoEffect;
+      if (!hadNoEffect) pending.doubts = (pending.doubts ?? new Set()).add(stream);
       if (isSafe && !pending.call.signal.aborted) again.set(id, pending);
       else pending.settle(LOST);
     }

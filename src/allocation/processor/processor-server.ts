@@ -25,6 +25,8 @@ import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrap } from "./protocol.ts";
 export const MAX_BATCH_REQUESTS = 10_000;
 export interface ProcessorOptions {
   readonly allocate: Allocate;
+  /** A standby accepts no client while this rejects. A leader's lease already shows that it reaches the API server. */
+  readonly checkApi?: () => Promise<unknown>;
   readonly gates: FeatureGates;
   readonly host?: string;
   readonly port: number;
@@ -71,7 +73,8 @@ export async function openProcessorServer(
           throw new ConnectError(`this processor is ${role}`, Code.Unavailable);
         const stream = new ClientStream(options, waitsEnd);
         streams.add(stream);
-        void stream.serve(incoming).then(() => streams.delete(stream));
+        const check = role === "standby" ? options.checkApi?.() : undefined;
+        void stream.serve(incoming, check).then(() => streams.delete(stream));
         return stream.responses();
       },
     });
@@ -118,8 +121,10 @@ class ClientStream {
     this.#options = options;
   }
 
-  async serve(incoming: AsyncIterable<ProcessorMessage>): Promise<void> {
+  /** Ends the stream without a pull if `precondition` rejects. */
+  async serve(incoming: AsyncIterable<ProcessorMessage>, precondition?: Promise<unknown>): Promise<void> {
     try {
+      await precondition;
       for await (const { payload } of incoming) {
         if (payload.case === "cancelRequestId") this.#running.get(payload.value)?.abort(canceled());
         else if (!this.#isFinishing) {

@@ -17,13 +17,15 @@ import { eventually } from "#tests/process-harness/eventually.ts";
 import { resultOf, startCall } from "#tests/process-harness/raw-grpc.ts";
 import { noServer, overloaded, statusFailure } from "../failure.ts";
 import { type Allocate, refused } from "../outcome.ts";
+import { withLastResult } from "./find-processor.ts";
 import { ProcessorClient } from "./processor-client.ts";
 import { openProcessorServer, type ProcessorServer } from "./processor-server.ts";
 
-async function openProcessor(allocate: Allocate, leads = true): Promise<ProcessorServer> {
+async function openProcessor(allocate: Allocate, leads = true, checkApi = async () => {}): Promise<ProcessorServer> {
   // No test may depend on periodic pulls.
   const server = await openProcessorServer({
     allocate,
+    checkApi,
     gates,
     host: "127.0.0.1",
     port: 0,
@@ -145,9 +147,14 @@ test("a waiting request does not hold up its batch, and can be canceled", async 
   expect(held.calls[0]?.signal.aborted).toBe(true);
 });
 
+const cutOff = () => Promise.reject(new Error("cannot reach the API server"));
+
 async function openPair() {
   const [old, next] = [new HeldAllocator(), new HeldAllocator()];
-  const [leader, standby] = [await openProcessor(old.allocate), await openProcessor(next.allocate, false)];
+  const [leader, standby] = [
+    await openProcessor(old.allocate, true, cutOff),
+    await openProcessor(next.allocate, false),
+  ];
   return { old, next, leader, standby, allocate: clientOf([standby, leader]) };
 }
 
@@ -274,6 +281,58 @@ test("keyed requests leave a silent leader, and the others get its late response
   second.succeed("b");
   expect(await keyed).toMatchObject({ gameServerName: "b" });
   expect(next.calls).toHaveLength(1);
+});
+
+test("a keyed request is refused for certain once the silent leader has refused it too", { tags: "slow" }, async () => {
+  const engine = await openTestCluster([]);
+  const [arrived, moved] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const held = new HeldAllocator();
+  const leader = await openProxy(
+    await openProcessor((request, call) => {
+      if (!request.spec?.idempotencyKey) return held.allocate(request, call);
+      arrived.resolve();
+      return engine.allocate(request, call).finally(() => setImmediate(() => held.calls[0]?.succeed("a")));
+    }),
+  );
+  const standby = await openProcessor(async () => {
+    moved.resolve();
+    // This response follows the leader's refusal.
+    await plain;
+    return refused(noServer("UnAllocated"));
+  }, false);
+  const allocate = clientOf([standby, leader]);
+  const plain: Promise<unknown> = allocate();
+  const keyed = allocate({ idempotencyKey: "key", waitSeconds: 50 });
+  await arrived.promise;
+  standby.standBy();
+  leader.setSilent(true);
+  await moved.promise;
+  leader.setSilent(false);
+  expect(await keyed).toMatchObject({ errorInfo: { reason: "NO_SERVER" } });
+});
+
+test("a standby gets no request while it cannot reach the API server", async () => {
+  const held = new HeldAllocator();
+  let checks = 0;
+  const standby = await openProcessor(held.allocate, false, async () => (++checks === 1 ? cutOff() : undefined));
+  standby.standBy();
+  const response = clientOf([standby])();
+  (await held.call(0)).succeed("a");
+  await response;
+  expect(checks).toBeGreaterThan(1);
+});
+
+test("the last addresses stand in for a lookup that fails or is slow", async () => {
+  const time = new FakeClock();
+  const slow = Promise.withResolvers<string[]>();
+  const lookups = [async () => ["a"], cutOff, () => slow.promise];
+  const addresses = withLastResult(() => (lookups.shift() ?? cutOff)(), time);
+  expect([await addresses(), await addresses()]).toEqual([["a"], ["a"]]);
+  const waiting = addresses();
+  await time.advance(200);
+  expect(await waiting).toEqual(["a"]);
+  slow.resolve(["b"]);
+  expect(await addresses()).toEqual(["b"]);
 });
 
 test("without a processor, a request times out after 30 seconds", async () => {
