@@ -315,6 +315,18 @@ test.for(["Scheduled", "RequestReady"])("a new server in %s may have the name of
   expect(broken(gone, { ...next, allocation: "first" })).toEqual(revived);
 });
 
+test("an unlock may erase an allocation's lock only if the two overlap", () => {
+  const values = { locked: "true" };
+  const violations = (since: number, at: number) =>
+    judge([
+      { ...party, values, at: 0 },
+      { ...taken, values, at: 1000 },
+      { ...asked, call: "Set", key: "locked", since, at },
+      { ...written, values: {}, at: 1020 },
+    ]).length;
+  expect([violations(990, 1010), violations(990, 1000), violations(100, 1010)]).toEqual([0, 1, 1]);
+});
+
 test("a claim may end a match only until it is confirmed", () => {
   const claimed = [{ ...requested, claimMs: 20_000 }, became, joined];
   expect(broken(...claimed, outage, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);

@@ -96,11 +96,19 @@ function partialAllocation(write: Write, facts: Facts): Finding {
   return { wrong: isMissing || seats.some((seat) => !next.seats.includes(seat)) };
 }
 
+/** How long an SDK server may read the GameServer before it sets an unchanged label. */
+const UNLOCK_READ_MS = 250;
+
 function erasedValues({ old, next, streak: [taken] }: Write, facts: Facts): Finding {
   const keys = Object.keys(facts.request(taken.request)?.values ?? {});
   if (old.state !== "Allocated" || next.state !== old.state || taken.by !== "allocator") return undefined;
   if (keys.length === 0 || hasQuit(next, taken.at, facts)) return undefined;
-  return { wrong: keys.some((key) => old.values[key] && !next.values[key]) };
+  // An unlock that overlaps the allocation may count as coming after it.
+  const unlocks = select(facts.ofServer(next.server), "asked", { call: "Set", key: "locked" });
+  const mayUnlock = unlocks.some(
+    ({ since, at }) => since <= taken.at && taken.at < at && taken.at - since <= UNLOCK_READ_MS,
+  );
+  return { wrong: keys.some((key) => old.values[key] && !next.values[key] && !(key === "locked" && mayUnlock)) };
 }
 
 /** The seats of the old version whose players have arrived and not left, or may still arrive. */
