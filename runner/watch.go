@@ -26,8 +26,6 @@ const (
 	maxPollSeconds = 60
 	// For how many checks in all a program that follows the game, such as an upload, does not use up the grace period.
 	workChecks = 600
-	// Such work is reported after this many checks, so that a brief cleanup causes no event.
-	reportChecks = 5
 )
 
 // watch reports the port until the SDK server accepts it, and then follows the process and not its socket, which a game may
@@ -121,8 +119,9 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 			missing, idle, worked, wasIdle = 0, 0, 0, false
 		} else if worked < workChecks && (slices.ContainsFunc(all, follows) || launcherWorks(all)) {
 			idle, worked = 0, worked+1
-			if worked%reportChecks == 0 {
-				reportExit()
+			// In the other case, launcherWorks has reported the exit.
+			if slices.ContainsFunc(all, follows) {
+				go reportExit()
 			}
 		} else if slices.ContainsFunc(all, isWorking) {
 			idle = 0

@@ -167,7 +167,9 @@ async function run(
     }
   }
   let verifyingSince: number | undefined;
+  let latest: Fleet | undefined;
   const pendingOf = (current: Fleet): string | undefined => {
+    latest = current;
     const now = systemClock.monotonic();
     verifyingSince = rolloutState(current).reason === "Verifying" ? (verifyingSince ?? now) : undefined;
     return now - (verifyingSince ?? now) >= VERIFY_MS ? undefined : pendingRollout(session, current);
@@ -198,7 +200,7 @@ async function run(
     explainSilence:
       flags.length > 0 ? (server) => unmetCondition(transport, session.agent, server, options) : undefined,
   }).catch(async (error: unknown) => {
-    if (!signal.aborted) await printGameWarnings(session, client, options.namespace, fleet);
+    if (latest && !signal.aborted) await printGameWarnings(terminal, client, latest);
     if (!(error instanceof StadionError) || error.code !== "TimedOut") throw error;
     const logs = `${session.commandPrefix} logs fleet/${fleet}${namespaceFlag(options.namespace)}`;
     const undo = `${session.commandPrefix} rollout undo ${fleet}${namespaceFlag(options.namespace)}`;
@@ -227,7 +229,7 @@ async function run(
   session.terminal.out(textTable(["NAME", "ADDRESS", "PROCESS"], rows));
   const problem = await checkAddresses({ servers, containers, isCurrent, signal }, options);
   if (problem) terminal.err(problem);
-  await printGameWarnings(session, client, options.namespace, fleet);
+  if (latest) await printGameWarnings(terminal, client, latest);
   if (options.parameter)
     terminal.err(
       `Each game starts with its match, so nothing listens until then. To start one, run: ${session.commandPrefix} allocate ${fleet}${namespaceFlag(options.namespace)} --load 30s`,

@@ -63,7 +63,7 @@ export async function followRollout(
       warned.add(key);
     }
     if (end) {
-      await printGameWarnings(context, client, namespace, name);
+      await printGameWarnings(terminal, client, fleet);
       const report = { name, namespace, paused: fleet.spec.paused ?? false, ...fleet.status?.rollout, ...state };
       if (options.output !== "table") terminal.out(await formatted(report, options.output));
       if (end instanceof StadionError) throw end;

@@ -1,6 +1,5 @@
 /** Finds the warnings about a game. They come from Events, because a game could forge a line of its log. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { FLEETS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { GAME_EXITED, LATE_INITIAL_VALUE, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
@@ -18,6 +17,8 @@ export interface Warnings {
   /** About recent SDK calls and exits that can spoil a match. */
   readonly gameWarnings?: readonly string[] | undefined;
 }
+
+const READ_TIMEOUT_MS = 2000;
 
 const GAME_WARNINGS: readonly ((event: Event) => boolean)[] = [
   ({ reason }) => reason === LATE_INITIAL_VALUE,
@@ -52,31 +53,36 @@ export async function warningsOfMatch(client: Reader, match: FoundMatch): Promis
 }
 
 /** Only the current revision counts, so that a corrected fleet has no warning. */
-export async function warningsOfFleet(client: Reader, { metadata, status }: Fleet): Promise<Warnings> {
+export async function warningsOfFleet(
+  client: Reader,
+  { metadata, status }: Fleet,
+  signal?: AbortSignal,
+): Promise<Warnings> {
   const prefix = generatedName(`${status?.rollout?.gameServerSet}-`, "");
-  const events = await warningEvents(client, metadata.namespace);
+  const events = await warningEvents(client, metadata.namespace, "", signal);
   return warningsIn(events.filter(({ involvedObject }) => involvedObject.name?.startsWith(prefix)));
 }
 
-/** Prints the `gameWarnings` of a fleet that is being released. A failed read must not fail the release. */
+/** Prints the `gameWarnings` of a fleet that is being released. A failed or slow read must not hold up the release. */
 export async function printGameWarnings(
-  { terminal }: Pick<OutageOptions, "terminal">,
+  terminal: OutageOptions["terminal"],
   client: Reader,
-  namespace: string,
-  name: string,
+  fleet: Fleet,
 ): Promise<void> {
-  const found = await client
-    .get(FLEETS, namespace, name)
-    .then((fleet) => warningsOfFleet(client, fleet))
-    .catch(() => undefined);
+  const found = await warningsOfFleet(client, fleet, AbortSignal.timeout(READ_TIMEOUT_MS)).catch(() => undefined);
   for (const warning of found?.gameWarnings ?? []) terminal.err(`Warning: ${oneLine(warning)}`);
 }
 
 /** Empty for a user who may not list Events. */
-async function warningEvents(client: Reader, namespace: string | undefined, more = ""): Promise<readonly Event[]> {
+async function warningEvents(
+  client: Reader,
+  namespace: string | undefined,
+  more: string,
+  signal?: AbortSignal,
+): Promise<readonly Event[]> {
   try {
     const fieldSelector = `type=Warning,involvedObject.kind=GameServer${more}`;
-    return (await client.list(EVENTS, { namespace, fieldSelector })).items;
+    return (await client.list(EVENTS, { namespace, fieldSelector, signal })).items;
   } catch (error) {
     if (isForbidden(error)) return [];
     throw error;

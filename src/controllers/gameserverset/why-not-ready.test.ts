@@ -81,7 +81,7 @@ test.each<readonly [string, GameServerState, Pod | undefined, string]>([
 test.each([
   [{ command: ["node", "wrap.mjs", "--ready-on-port", "--", "game"] }, /does not listen on the port/],
   [{ args: ["--ready-on-log=up", "--", "game"] }, /does not print a line/],
-  [{ image: "stadion.local/arena:1" }, /--ready-on-port.*Ready\(\)/],
+  [{ image: "stadion.local/arena:1" }, /Ready\(\).*--ready-on-port/],
 ])("names the ready condition of the container %j", (container, text) => {
   const server = buildGameServer("a", "Scheduled");
   const template = { spec: { containers: [{ name: "game", ...container }] } };

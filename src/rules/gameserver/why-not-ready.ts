@@ -166,6 +166,6 @@ function wrapperDuty({ spec }: GameServer): string | undefined {
   );
   if (duties.length > 0) return duties.join(" and ");
   return game?.image?.startsWith(RUN_IMAGE_PREFIX) && !game.command
-    ? "meet its ready condition (--ready-on-port, --ready-on-log, or else the SDK's Ready())"
+    ? "call the SDK's Ready() (or, without an SDK, meet --ready-on-port or --ready-on-log)"
     : undefined;
 }

@@ -21,8 +21,6 @@ const IDLE_CHECKS = 5;
 const MAX_POLL_SECONDS = 60;
 /** For how many checks in all a program that follows the game, such as an upload, does not use up the grace period. */
 const WORK_CHECKS = 600;
-/** Such work is reported after this many checks, so that a brief cleanup causes no event. */
-const REPORT_CHECKS = 5;
 /** The unit of a process's start time. */
 const TICKS_PER_SECOND = 100;
 
@@ -46,7 +44,7 @@ export interface WatchOptions {
   readonly graceMs: number;
   /** Whether the server is Allocated. Undefined if that cannot be told now. */
   readonly isInMatch: () => Promise<boolean | undefined>;
-  /** Called every few seconds while a launcher works on after its game. */
+  /** Called each second while a launcher works on after its game. */
   readonly onGameExited?: (() => void) | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -120,7 +118,8 @@ export async function untilGameIsLost(
     const isAlive = games.length > 0 || (await isOpen());
     if (isAlive) [missing, worked, wasIdle] = [0, 0, false];
     else if (worked < WORK_CHECKS && (working.some(follows) || (await launcherWorks(all)))) {
-      if (++worked % REPORT_CHECKS === 0) options.onGameExited?.();
+      worked++;
+      options.onGameExited?.();
     } else missing++;
     idle = isAlive || working.length > 0 ? 0 : idle + 1;
     if (idle > 0 && all.some(mayPrompt)) write("\n");

@@ -121,6 +121,8 @@ test("a launched game cannot return its server to the pool", async () => {
 
 test("a launched game is warned once that a later Ready() does not end its match", async () => {
   const server = await launched();
+  await server.until(server.runs.session.setAnnotation("loaded", "true"));
+  await server.pass();
   const counts = [];
   for (let calls = 0; calls < 3; calls++) {
     await server.ready();
@@ -139,11 +141,15 @@ test("a test run gets that warning too, and goes on", async () => {
   expect(await server.report({ run: 0 })).toBe("hold");
 });
 
-test("a game that exits below its launcher causes one event in each match, and none after the match", async () => {
-  const server = await launched();
+test("a game that exits below its launcher causes one event in each match, unless it is soon back", async () => {
+  const server = await launched({ readyOnPort: "game" });
   for (const run of [1, 2, 3]) {
     await server.ready();
-    if (run < 3) for (const _ of [1, 2]) expect(await server.report({ run, gameExited: true })).toBe("hold");
+    // The last match has only brief breaks between maps.
+    for (const pause of run < 3 ? [1, 1, 1, 1, 1, 1] : [1, 1, 60, 1, 1, 1]) {
+      expect(await server.report({ run, gameExited: true })).toBe("hold");
+      await server.pass(pause * 1000);
+    }
     server.endMatch();
     expect(await server.report({ run, gameExited: true })).toBe("stop");
     await server.report({ run, exitCode: 0 });

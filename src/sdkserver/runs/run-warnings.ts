@@ -13,20 +13,29 @@ import {
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { isInMatch, isLoaded } from "#rules/match/read.ts";
+import { isInMatch } from "#rules/match/read.ts";
+import type { Clock } from "#runtime/clock.ts";
 import type { SessionOptions } from "../session-options.ts";
 import type { Change } from "../writes/decide-types.ts";
 import type { RunState } from "./decide-types.ts";
 import { LateValues } from "./late-values.ts";
+
+/** A launcher may work for this long after its game without a warning. */
+const CLEANUP_MS = 4000;
 
 export class RunWarnings {
   readonly #record: (reason: string, message: string) => void;
   readonly #late: LateValues;
   /** The reasons that have been recorded. */
   readonly #warned = new Set<string>();
+  readonly #clock: Clock;
+  #readyCalls = 0;
+  /** When the game's latest exit was first and last reported. */
+  #exit: { readonly first: number; readonly last: number } | undefined;
 
   /** `current` returns the object that gets the events. */
   constructor({ clock, recorder }: Pick<SessionOptions, "clock" | "recorder">, current: () => GameServer | undefined) {
+    this.#clock = clock;
     this.#record = (reason, message) => {
       const server = current();
       if (server) recorder.event(server, "Warning", reason, message);
@@ -47,7 +56,7 @@ export class RunWarnings {
         "LoopbackOnly",
         `The game listens on ${loopback.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`,
       );
-    if (gameExited && isInMatch(server))
+    if (gameExited && this.#noteExit() >= CLEANUP_MS && isInMatch(server))
       this.#warnOnce(
         GAME_EXITED,
         `The game exited${server.spec.reuse ? ` in run ${runOf(server)}` : ""}, but its launcher kept running, which can keep the server Allocated for over ten minutes. Unless the launcher has work to finish, such as an upload, make it exit with its game.`,
@@ -60,15 +69,14 @@ export class RunWarnings {
   onCall(change: Change, state: RunState, server: GameServer): void {
     // A game may reset its values as it stops.
     if (!launchesOnAllocation(server.spec) || hasEnded(server)) return;
-    const hasLoaded =
-      state.phase === "Testing"
-        ? state.readyAt !== undefined || !isBeforeReadyCall(server)
-        : isInMatch(server) && isLoaded(server.metadata.annotations);
-    const isReady = change.type === "state" && change.state === "RequestReady";
-    if (isReady && hasLoaded && !server.spec.launch?.readyOnPort) this.#warnOnce("SDKChangeDropped", REPEATED_READY);
-    if (state.phase !== "Testing") return;
+    const isTest = state.phase === "Testing";
+    // Stadion itself calls `Ready()` for an idle server, and for a game without an SDK.
+    const isFromGame = (isTest || isInMatch(server)) && !server.spec.launch?.readyOnPort;
+    if (isFromGame && change.type === "state" && change.state === "RequestReady" && ++this.#readyCalls === 2)
+      this.#record("SDKChangeDropped", REPEATED_READY);
+    if (!isTest) return;
     // A restarted SDK server may not have seen the call of `Ready()`.
-    if (hasLoaded) this.#late.markLate();
+    if (!isBeforeReadyCall(server)) this.#late.markLate();
     this.#late.observe(change);
   }
 
@@ -81,7 +89,16 @@ export class RunWarnings {
   endRun(): void {
     this.#late.endRun();
     this.#warned.delete(GAME_EXITED);
-    this.#warned.delete("SDKChangeDropped");
+    this.#readyCalls = 0;
+    this.#exit = undefined;
+  }
+
+  /** Returns how long the game has been gone. Reports come each second, so a long pause means that it ran again. */
+  #noteExit(): number {
+    const now = this.#clock.monotonic();
+    const first = this.#exit && now - this.#exit.last < CLEANUP_MS ? this.#exit.first : now;
+    this.#exit = { first, last: now };
+    return now - first;
   }
 
   #warnOnce(reason: string, message: string): void {
