@@ -199,6 +199,8 @@ func (c *call) send(ctx context.Context, u *upstream, body io.Reader) (*http.Res
 		return nil, err
 	}
 	request.URL.Path, request.URL.RawPath, request.URL.RawQuery = c.r.URL.Path, c.r.URL.RawPath, c.r.URL.RawQuery
+	// An idle runner's report has an empty query, and the server needs its "?".
+	request.URL.ForceQuery = c.r.URL.ForceQuery
 	request.Header = c.r.Header.Clone()
 	removeHopHeaders(request.Header)
 	if c.isWebSocket() {

@@ -122,6 +122,14 @@ describe.runIf(canRun)("the forwarder", () => {
     },
   );
 
+  test("keeps the empty query of an idle runner's report", async () => {
+    const forwarder = await Forwarder.start();
+    const server = await serve(forwarder, "1");
+    const runner = await forwarder.connect();
+    runner.write("POST /stadion/runner? HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n");
+    await soon(() => expect(server.calls.map(({ name }) => name)).toEqual(["runner?"]));
+  });
+
   test("repeats the reads that a crash has cut, and fails the writes", async () => {
     const forwarder = await Forwarder.start();
     const first = await serve(forwarder, "1", hang);
