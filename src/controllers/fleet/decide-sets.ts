@@ -53,7 +53,7 @@ function lacksSafeguards(fleet: Fleet, { old, rollout }: RolloutPlan): boolean {
 const blocksUndo = ({ current, old, rollout }: RolloutPlan): boolean =>
   rollout.restoredRevision !== undefined &&
   startProblemWith(current, "ServersUnschedulable", "CreationRefused") !== undefined &&
-  old.map(replicaCounts).every(({ ready, busy }) => ready + busy === 0);
+  old.map(replicaCounts).every(({ spec, ready, busy }) => spec === 0 || ready + busy === 0);
 
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {
   const readyReplicas = Math.max(0, (object.status?.readyReplicas ?? 0) - count);

@@ -66,6 +66,21 @@ describe("a release", () => {
     expect(await traffic.ready()).toEqual(times(4, "good"));
   });
 
+  test("that hangs on a full cluster can be undone while an earlier build still has a match", async () => {
+    const { world, traffic, release } = await open(5);
+    await traffic.request();
+    await release("v2", 60_000);
+    await patchNodeStatus(world, { allocatable: { pods: "5" } });
+    await release("hangs", 10_000);
+    await world.scale("arena", 10);
+    await traffic.idle(10_000);
+    for (const server of inState(await world.servers(), "Ready")) await world.nodes.setState(server, "Shutdown");
+    await traffic.idle(30_000);
+    expect(await traffic.ready()).toEqual([]);
+    await release("v2", 60_000);
+    expect(await traffic.ready()).toEqual(times(4, "v2"));
+  });
+
   test("that works keeps serving through a rush, if it is undone to a build that no longer starts", async () => {
     const { traffic, release } = await open(4, { matchMs: 10_000 });
     await release("v2", 60_000);
