@@ -294,7 +294,8 @@ export const CURRENT_SERVER: Scenarios = {
       if (first) await expect.poll(() => isConfirmed(us, "us-1"), POLL).toBe(true);
       return isConfirmed(us, "us-1");
     };
-    expect(await Promise.all([isKept("leak"), isKept("id"), isKept("result")])).toEqual([false, true, true]);
+    // One at a time, because nine clusters in one process can be too slow for a failover's time limits.
+    expect([await isKept("leak"), await isKept("id"), await isKept("result")]).toEqual([false, true, true]);
   },
 
   async "a leaked server that another call has received is kept"(open) {
@@ -387,8 +388,9 @@ export const CURRENT_SERVER: Scenarios = {
 
   async "after a failover, no write succeeds without the players' cluster"(open) {
     const { us, far, client } = await failOver(open);
-    far.always = BUSY;
-    await expect(client.confirm(match, { timeoutMs: 600 })).rejects.toMatchObject({ kind: "Overloaded" });
+    // A short timeout would end the call too, but could cut off the lookup that finds the players' cluster.
+    far.always = { ...BUSY, headers: { "retry-after": "60" } };
+    await expect(client.confirm(match)).rejects.toMatchObject({ kind: "Overloaded" });
     far.always = undefined;
     far.faults.push(BUSY);
     await client.confirm(match);
