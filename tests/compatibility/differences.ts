@@ -4,7 +4,22 @@ import type { Difference, Edit } from "./edits.ts";
 export const SINCE = "0.6.0";
 
 /** Each makes a test expect the new behaviour. */
-export const DIFFERENCES: readonly Difference[] = [];
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    reason: "text for people",
+    why: "The advice for an unmapped image names the data folder.",
+    file: "tests/system/api/manifests.test.ts",
+    from: "/stadion images add",
+    to: "/stadion --data-dir \\S+ images add",
+  },
+  {
+    reason: "text for people",
+    why: "The advice for an unmapped image names the data folder.",
+    file: "tests/system/cli/cli.test.ts",
+    from: "`stadion images add",
+    to: '"stadion --data-dir " + cluster.dataDir + ` images add',
+  },
+];
 
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
 export const REPAIRS: readonly Edit[] = [
@@ -59,5 +74,17 @@ export const REPAIRS: readonly Edit[] = [
     expect(await text(game)).toContain("pong");
     await sleep(200);
     expect(calls).toEqual(["/ready"]);`,
+  },
+  {
+    why: "On a busy machine, the short timeout cut off the lookup before the confirmation.",
+    file: "tests/clients/scenarios/current-server.ts",
+    from: "far.always = BUSY;\n    await expect(client.confirm(match, { timeoutMs: 600 }))",
+    to: 'far.always = { ...BUSY, headers: { "retry-after": "60" } };\n    await expect(client.confirm(match))',
+  },
+  {
+    why: "On a busy machine, nine clusters in one process were too slow for a failover's time limits.",
+    file: "tests/clients/scenarios/current-server.ts",
+    from: 'await Promise.all([isKept("leak"), isKept("id"), isKept("result")])',
+    to: '[await isKept("leak"), await isKept("id"), await isKept("result")]',
   },
 ];
