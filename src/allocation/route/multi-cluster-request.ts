@@ -96,13 +96,15 @@ export class MultiClusterRequest {
   async #tryAll(): Promise<void> {
     if ((await this.#goToNamedMatch()) || (await this.#round(0, this.#choices)) || (await this.#retryNamedMatch()))
       return;
+    let targets: readonly Target[] = [];
     for (let round = 1; round <= MAX_WAIT_ROUNDS && this.#waitMs > 0; round++) {
       const empty = this.#all.filter(hasResponded);
       // A cluster that was skipped may have recovered.
       const working = this.#all.filter(
         (each) => (hasResponded(each) || each.explanation.result === "Down") && each.cluster.standing() !== "down",
       );
-      const targets = working.length > 0 ? working : empty;
+      const safe = working.filter((each) => targets.length !== 1 || each === targets[0] || isHealthy(each));
+      targets = safe.length > 0 ? safe : empty;
       if (empty.length === 0 || (await this.#waitIn(round, targets))) return;
     }
   }
@@ -114,11 +116,13 @@ export class MultiClusterRequest {
     if (await this.#round(round, targets, absent.length > 0)) return true;
     // A single cluster has had all the time, or does not wait.
     if (absent.length === 0 || !shortest.hasPassed) return targets.length === 1;
-    const recovered = absent.filter(({ cluster }) => cluster.standing() !== "down");
+    const recovered = absent.filter((each) =>
+      this.#waitMs > 0 ? isHealthy(each) : each.cluster.standing() !== "down",
+    );
     if (recovered.length === 0 || this.#remainingMs < MIN_SHARE_MS) return false;
     const outcome = this.#outcome;
     if (await this.#round(0, recovered)) return true;
-    // A cluster that fails again does not change the result of the wait.
+    // A refusal there does not change the result of the wait.
     this.#outcome = outcome;
     return false;
   }
@@ -378,6 +382,10 @@ export const leadsHere = (policy: GameServerAllocationPolicy, { metadata }: Game
 const hasResponded = ({ explanation }: Target): boolean => ["NoServer", "Overloaded"].includes(explanation.result);
 
 const hasFailed = ({ explanation }: Target): boolean => explanation.result === "Failed";
+
+/** Only such a cluster is worth leaving a queue for, because a key would be stuck in one that hangs again. */
+const isHealthy = ({ cluster }: Target): boolean =>
+  cluster.status.state === "Healthy" && cluster.standing() === "available";
 
 const mayServeLater = (target: Target): boolean =>
   hasResponded(target) || target.explanation.result === "Down" || target.info?.reason === "UNAVAILABLE";

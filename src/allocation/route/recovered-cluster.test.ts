@@ -1,6 +1,6 @@
 /** One cluster has servers again after an outage, and the others have none. */
 import { expect, test } from "vitest";
-import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+import { type Behavior, openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 
 /** `lost` has refused connections for `outageMs`. */
 async function inOutage(names: readonly string[], outageMs = 3000) {
@@ -20,9 +20,9 @@ test("a cluster that was slow keeps serving once it is fast again", async () => 
 });
 
 test.each([
-  ["the preferred cluster", ["lost", "a"], 3000, 500, 3000],
-  ["the spare cluster", ["a", "lost"], 3000, 500, 3000],
-  ["one of three clusters", ["lost", "a", "b"], 3000, 500, 5000],
+  ["the preferred cluster", ["lost", "a"], 3000, 500, 15_000],
+  ["the spare cluster", ["a", "lost"], 3000, 500, 15_000],
+  ["one of three clusters", ["lost", "a", "b"], 3000, 500, 15_000],
   ["a cluster that it has seen fail", ["lost", "a"], 0, 500, 3000],
   ["a cluster that recovers in its last turn", ["lost", "a"], 3000, 25_000, 31_000],
 ])("a waiting request returns to %s", async (_, names, outageMs, recoversAfterMs, withinMs) => {
@@ -41,6 +41,21 @@ test.each([0, 3000])("a cluster that stays down does not shorten the wait, %i ms
   const { send } = await inOutage(["a", "lost"], outageMs);
   const { outcome, ms } = await send({ waitSeconds: 60 }, { timeoutMs: 70_000 });
   expect([outcome, Math.round(ms / 1000)]).toEqual(["ResourceExhausted", 60]);
+});
+
+test.each(["its link flaps", "its writes still hang"])("a waiting key stays out of a cluster if %s", async (fault) => {
+  const { clock, endpoint, send } = await inOutage(["lost", "a"], fault === "its link flaps" ? 3000 : 0);
+  const after = (ms: number, name: string, behavior: Behavior) =>
+    clock.after(ms, () => Object.assign(endpoint(name), { behavior }));
+  if (fault === "its link flaps") {
+    after(2200, "lost", "hanging");
+    after(6500, "lost", "silent");
+  } else {
+    endpoint("lost").behavior = "unwritable";
+    await send({ idempotencyKey: "first" });
+  }
+  after(13_000, "a", "working");
+  expect(await send({ waitSeconds: 30, idempotencyKey: "key" }, { timeoutMs: 40_000 })).toMatchObject({ outcome: "a" });
 });
 
 test("an outage elsewhere adds no calls to a cluster that ignores waits, as Agones does", async () => {
