@@ -11,6 +11,9 @@ import (
 )
 
 const (
+	// A first request to a distant cluster can take this long, because it needs a new connection.
+	distant = 1500 * time.Millisecond
+
 	firstAttempt = 2 * time.Second
 	// minRetry is the time below which a retry would probably end with an unknown outcome.
 	minRetry = 250 * time.Millisecond
@@ -200,7 +203,8 @@ func (c *call) prepare(ctx context.Context, e *endpoint, isLast bool) *Error {
 	// During a load, a silent endpoint looks like one that works.
 	if e.isDown() || c.load > 0 || !e.hasKeys() || slices.ContainsFunc(c.needs, lacks) {
 		// A repeated probe leaves time for the other endpoints, which may have recovered.
-		isLastChance := isLast && !c.isSearch() && (c.round == 0 || len(c.open) == 1)
+		leavesTime := c.round > 0 && len(c.open) > 1 && c.remaining() >= 2*distant
+		isLastChance := isLast && !c.isSearch() && !leavesTime
 		if err := e.probe(ctx, c.limit(c.remaining(), isLastChance)); err != nil {
 			return err
 		}

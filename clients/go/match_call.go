@@ -243,7 +243,7 @@ func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration,
 	// With a reason, the allocator has responded, and the failure is behind it.
 	if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Reason == "" && isFair && !isCanceled(ctx) {
 		e.markDown(started)
-		if q.asksAll() && (wasDown || waitsAgain) {
+		if q.asksAll() && (wasDown || (waitsAgain && limit >= distant)) {
 			e.isSilent.Store(e.isDown())
 		}
 	}

@@ -243,3 +243,26 @@ test("a silent URL does not get a server confirmed that is known to be replaced"
     await clientOf("eu", "us", "ap").confirm(named("m"));
     expect([await isPending(context, lost.name), await isPending(context, name)]).toEqual([true, false]);
   }));
+
+test.for([
+  [200, 3000],
+  [350, 5000],
+] as const)("a new client confirms a replacement %i ms away within %i ms", ([roundTripMs, timeoutMs]) =>
+  inRegions("URLs", TWO, roundTripMs, async (context) => {
+    const lost = await clientOf("eu").allocate(named("m"));
+    const { name } = await clientOf("us").allocate({ ...named("m"), replaces: lost.name, claimTimeoutSeconds: 60 });
+    await clientOf(...TWO).confirm(named("m"), { timeoutMs });
+    expect(await isPending(context, name)).toBe(false);
+  }),
+);
+
+test("a short call reaches a distant last URL that has failed once", () =>
+  inRegions("URLs", TWO, 2, async (context) => {
+    // The refusals come at once, as from a nearby proxy.
+    for (const region of TWO) kill(context, region, "refused");
+    const allocating = clientOf(...TWO).allocate({ fleet: "duel", timeoutMs: 2000 });
+    await context.timeline.sleep(40);
+    context.deadRegions.delete("us");
+    Object.assign(context, { oneWayMs: 175 });
+    expect((await allocating).name).toMatch(/^us/);
+  }));

@@ -18,6 +18,8 @@ internal sealed record Result(Body Body, Endpoint Endpoint, string Key);
 internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
 {
     public const double FirstAttemptMs = 2000;
+    /// <summary>A first request to a distant cluster can take this long, because it needs a new connection.</summary>
+    public const double DistantMs = 1500;
     /// <summary>A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one.</summary>
     public const double FairTimeoutMs = 500;
     /// <summary>The allocator tries this many servers for a request with a load time.</summary>
@@ -163,7 +165,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private async Task<AllocatorException?> PrepareAsync(Endpoint endpoint, bool isLast)
     {
         // A repeated probe leaves time for the other endpoints, which may have recovered.
-        var isLastChance = isLast && !IsSearch && (round == 0 || open.Count == 1);
+        var leavesTime = round > 0 && open.Count > 1 && RemainingMs >= 2 * DistantMs;
+        var isLastChance = isLast && !IsSearch && !leavesTime;
         // During a load, a silent endpoint looks like one that works.
         if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has) || plan.LoadMs > 0)
             && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLastChance), context.Cancellation).ConfigureAwait(false) is { } error)

@@ -158,7 +158,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         if (outcome is UnavailableException { Reason: null } or OutcomeUnknownException { Reason: null } && context.TimeoutMs >= Call.FairTimeoutMs)
         {
             endpoint.MarkDown(started);
-            if (AsksAll && (wasDown || waitsAgain)) endpoint.IsSilent = endpoint.IsDown;
+            if (AsksAll && (wasDown || (waitsAgain && limitMs >= Call.DistantMs))) endpoint.IsSilent = endpoint.IsDown;
         }
         if (outcome is Body body) Early?.Add(body, endpoint);
         return outcome;

@@ -20,6 +20,8 @@ import { MIN_RETRY_MS, type RetryBudget } from "./retry-budget.ts";
 import { ALLOCATION_PATH, TransportError } from "./transport.ts";
 
 export const FIRST_ATTEMPT_MS = 2000;
+/** A first request to a distant cluster can take this long, because it needs a new connection. */
+export const DISTANT_MS = 1500;
 /** A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one. */
 export const FAIR_TIMEOUT_MS = 500;
 /** Left for the allocation after a wait. */
@@ -250,7 +252,8 @@ export class Call {
     if (endpoint.isDown || !endpoint.hasKeys || missing() || this.#plan.loadSeconds > 0) {
       signal?.throwIfAborted();
       // A repeated probe leaves time for the other endpoints, which may have recovered.
-      const isLastChance = isLast && !this.#isSearch && (this.#round === 0 || this.#open.size === 1);
+      const leavesTime = this.#round > 0 && this.#open.size > 1 && this.#remainingMs >= 2 * DISTANT_MS;
+      const isLastChance = isLast && !this.#isSearch && !leavesTime;
       const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLastChance), signal);
       signal?.throwIfAborted();
       if (error) return error;

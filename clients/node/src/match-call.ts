@@ -1,5 +1,13 @@
 /** One call of the match service. Every request is safe to repeat, so a call only has to combine what its clusters say. */
-import { type CallContext, FAIR_TIMEOUT_MS, FIRST_ATTEMPT_MS, isOneOf, type KnownServer, unsupported } from "./call.ts";
+import {
+  type CallContext,
+  DISTANT_MS,
+  FAIR_TIMEOUT_MS,
+  FIRST_ATTEMPT_MS,
+  isOneOf,
+  type KnownServer,
+  unsupported,
+} from "./call.ts";
 import { EarlyConfirmation } from "./early-confirmation.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
@@ -204,7 +212,7 @@ class MatchCall {
       (outcome instanceof UnavailableError || outcome instanceof OutcomeUnknownError) && !outcome.reason;
     if (isUnreachable && timeoutMs >= FAIR_TIMEOUT_MS) {
       endpoint.markDown(started);
-      if (this.#asksAll && (wasDown || waitsAgain)) endpoint.isSilent = endpoint.isDown;
+      if (this.#asksAll && (wasDown || (waitsAgain && limitMs >= DISTANT_MS))) endpoint.isSilent = endpoint.isDown;
     }
     if (!(outcome instanceof AllocatorError)) this.#question.early?.add(outcome, endpoint);
     return outcome;

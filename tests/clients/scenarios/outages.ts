@@ -42,7 +42,7 @@ export const OUTAGES: Scenarios = {
     near.beforeLoss = async () => {
       far.isSilent = true;
     };
-    expect((await (await open({ url, timeoutMs: 3000 })).allocate({ fleet: "arena" })).name).toMatch(/^eu/);
+    expect((await (await open({ url, timeoutMs: 5000 })).allocate({ fleet: "arena" })).name).toMatch(/^eu/);
   },
 
   async "a slow lookup does not hold up the best server so far, and a better one is confirmed too"(open) {

@@ -31,6 +31,8 @@ from .errors import (
 
 # Times are in seconds.
 FIRST_ATTEMPT = 2.0
+# A first request to a distant cluster can take this long, because it needs a new connection.
+DISTANT = 1.5
 # The allocator tries this many servers for a request with `load_seconds`.
 MAX_LOADS = 3
 # With less time, another cluster's server would only be left loading.
@@ -246,7 +248,8 @@ class Call:
         # During a load, a silent endpoint looks like one that works.
         is_in_doubt = endpoint.is_down or not endpoint.has_keys or missing() or self._plan.load_seconds
         # A repeated probe leaves time for the other endpoints, which may have recovered.
-        is_last_chance = is_last and not self._is_search and (self._round == 0 or len(self._open) == 1)
+        leaves_time = self._round > 0 and len(self._open) > 1 and self._remaining >= 2 * DISTANT
+        is_last_chance = is_last and not self._is_search and not leaves_time
         limit = self._limit(self._remaining, is_last_chance)
         if is_in_doubt and (error := await endpoint.probe(limit, self._cancel)):
             return error

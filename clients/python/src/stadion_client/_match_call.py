@@ -6,7 +6,7 @@ import time
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 
-from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, KnownServer, unsupported
+from ._call import DISTANT, FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, KnownServer, unsupported
 from ._early_confirmation import EarlyConfirmation
 from ._endpoint import Endpoint
 from ._home import REPLACEMENT
@@ -192,7 +192,7 @@ class _MatchCall:
         is_unreachable = isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.reason
         if is_unreachable and context.timeout >= FAIR_TIMEOUT:
             endpoint.mark_down(started)
-            if self._asks_all and (was_down or waits_again):
+            if self._asks_all and (was_down or (waits_again and limit >= DISTANT)):
                 endpoint.is_silent = endpoint.is_down
         if question.early and isinstance(outcome, dict):
             question.early.add(outcome, endpoint)
