@@ -6,7 +6,12 @@ import { existsSync, globSync } from "node:fs";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { installEtcd, installTools, tool } from "../../tools/kubernetes-tools.ts";
 import { runTests, runVitest } from "../../tools/tests/vitest.ts";
-import { buildPreviousRelease, LAST_WITHOUT_REUSE, PREVIOUS_RELEASES } from "./pod-cluster/previous-releases.ts";
+import {
+  buildPreviousRelease,
+  LAST_RELEASE,
+  LAST_WITHOUT_REUSE,
+  PREVIOUS_RELEASES,
+} from "./pod-cluster/previous-releases.ts";
 import { missingRequirements } from "./pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "./pod-cluster/temporary.ts";
 import { installRegistryTools } from "./registry/tools.ts";
@@ -53,6 +58,7 @@ async function main(): Promise<boolean> {
   try {
     if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams}.full.test.ts"))
       PREVIOUS_RELEASES.forEach(buildPreviousRelease);
+    if (!smoke && selectsPodTests("regions.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
     if (!smoke && selectsPodTests("reuse.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_REUSE);
   } catch (error) {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);

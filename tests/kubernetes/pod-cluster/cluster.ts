@@ -44,7 +44,11 @@ export class PodCluster {
   static async connect(helm: "helm" | "helm3" = "helm"): Promise<PodCluster> {
     const name = process.env.STADION_CLUSTER;
     if (!name) throw new Error("No test cluster: use `npm run test:kubernetes` or `npm run cluster -- exec`");
-    const sandbox = new Sandbox(name);
+    return PodCluster.of(new Sandbox(name), helm);
+  }
+
+  /** This process needs a route to the sandbox's node. */
+  static async of(sandbox: Sandbox, helm: "helm" | "helm3" = "helm"): Promise<PodCluster> {
     const access = await kubeconfigAccess(sandbox.path("kubeconfig"), { clock });
     return new PodCluster(sandbox, createClient(httpsTransport(access, { connections: 8 })), helm);
   }

@@ -1,7 +1,7 @@
 /** The programs that make a machine a Kubernetes node. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import type { Machine } from "./machine.ts";
-import { NODE_ADDRESS, type Sandbox } from "./sandbox.ts";
+import type { Sandbox } from "./sandbox.ts";
 
 export const PAUSE_IMAGE = "localhost/pause:1";
 export const CNI_FOLDER = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"].find((folder) => existsSync(folder));
@@ -53,7 +53,7 @@ export function startKubelet(machine: Machine, sandbox: Sandbox): void {
     imageGCHighThresholdPercent: 100,
     volumePluginDir: "/var/lib/kubelet/volume-plugins",
     clusterDomain: "cluster.local",
-    clusterDNS: [NODE_ADDRESS],
+    clusterDNS: [sandbox.address],
     resolvConf: "",
     maxPods: 500,
     kubeAPIQPS: 200,

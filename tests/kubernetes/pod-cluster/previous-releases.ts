@@ -29,6 +29,7 @@ export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
   previousRelease("0.1.0", "53b8a83"),
 ];
 
+export const LAST_RELEASE = PREVIOUS_RELEASES[0] as PreviousRelease;
 export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
 
 /** The path of an archive with only the chart of a commit. */

@@ -13,22 +13,29 @@ import { INIT_SCRIPT, Machine } from "./machine.ts";
 
 export const NODE_NAME = "node";
 export const NODE_ADDRESS = "10.99.0.1";
+const PEER_ADDRESS = "10.98.0.1";
 
 export class Sandbox extends Machine {
   readonly name: string;
   readonly folder: string;
   readonly cgroup: string;
   readonly nodeName = NODE_NAME;
-  readonly address = NODE_ADDRESS;
+  readonly address: string;
   readonly podCidr = "10.244.0.0/22";
 
-  constructor(name: string) {
+  constructor(name: string, role: "cluster" | "peer" = "cluster") {
     super();
     if (!/^[a-z0-9-]{1,24}$/.test(name))
       throw new Error(`A cluster name must be 1 to 24 of a-z, 0-9 and "-", got "${name}"`);
     this.name = name;
-    this.cgroup = `/stadion-cluster-${name}`;
+    this.address = role === "peer" ? PEER_ADDRESS : NODE_ADDRESS;
+    this.cgroup = `/stadion-${role}-${name}`;
     this.folder = join(tmpdir(), this.cgroup);
+  }
+
+  /** The sandbox for a second, one-node cluster. It is destroyed with this one. */
+  get peer(): Sandbox {
+    return new Sandbox(this.name, "peer");
   }
 
   /** The host PID of the init process. The working directory check guards against a reused PID. */
@@ -47,7 +54,7 @@ export class Sandbox extends Machine {
     createCgroup(this.cgroup);
     const logFile = this.path("logs", "init.log");
     const log = openSync(logFile, "a");
-    const init = ["sh", INIT_SCRIPT, "sandbox", TOOLS_FOLDER, NODE_ADDRESS];
+    const init = ["sh", INIT_SCRIPT, "sandbox", TOOLS_FOLDER, this.address];
     spawn("unshare", ["--net", "--mount", "--pid", "--fork", ...init], {
       cwd: this.folder,
       detached: true,
@@ -82,6 +89,7 @@ export class Sandbox extends Machine {
 
   /** Also cleans up after a sandbox that crashed or only partly started. */
   async destroy(): Promise<void> {
+    if (this.address !== PEER_ADDRESS) await this.peer.destroy();
     const { pid } = this;
     if (pid) process.kill(pid, "SIGKILL");
     await retry(() => {

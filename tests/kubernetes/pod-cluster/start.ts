@@ -10,7 +10,7 @@ import { kubeconfigText } from "../rig/kubeconfig.ts";
 import { retry, run } from "./commands.ts";
 import type { Machine } from "./machine.ts";
 import { CNI_FOLDER, PAUSE_IMAGE, startContainerd, startKubelet, startKubeProxy } from "./node-daemons.ts";
-import { NODE_ADDRESS, NODE_NAME, type Sandbox } from "./sandbox.ts";
+import { NODE_NAME, type Sandbox } from "./sandbox.ts";
 import { MAX_WORKERS, Worker, workersOf } from "./worker.ts";
 
 const API_PORT = 6443;
@@ -122,14 +122,18 @@ async function nodeImages(): Promise<readonly Image[]> {
 }
 
 async function startApiServer(sandbox: Sandbox): Promise<void> {
-  const { token, authority } = await writeSecrets(sandbox.path("pki"), [NODE_ADDRESS, "10.96.0.1"]);
-  writeFileSync(sandbox.path("kubeconfig"), kubeconfigText(`https://${NODE_ADDRESS}:${API_PORT}`, token, authority), {
-    mode: 0o600,
-  });
+  const { token, authority } = await writeSecrets(sandbox.path("pki"), [sandbox.address, "10.96.0.1"]);
+  writeFileSync(
+    sandbox.path("kubeconfig"),
+    kubeconfigText(`https://${sandbox.address}:${API_PORT}`, token, authority),
+    {
+      mode: 0o600,
+    },
+  );
   sandbox.startDaemon("etcd", etcdFlags(sandbox.folder));
   sandbox.startDaemon("kube-apiserver", [
-    ...apiServerFlags(sandbox.folder, NODE_ADDRESS, API_PORT),
-    `--advertise-address=${NODE_ADDRESS}`,
+    ...apiServerFlags(sandbox.folder, sandbox.address, API_PORT),
+    `--advertise-address=${sandbox.address}`,
     "--enable-aggregator-routing",
     "--kubelet-preferred-address-types=InternalIP",
     "--kubelet-client-certificate=pki/server.crt",
@@ -140,7 +144,7 @@ async function startApiServer(sandbox: Sandbox): Promise<void> {
 function startDns(sandbox: Sandbox): void {
   writeFileSync(
     sandbox.path("Corefile"),
-    `. {\n  bind ${NODE_ADDRESS}\n  kubernetes cluster.local {\n    kubeconfig kubeconfig rig\n  }\n}\n`,
+    `. {\n  bind ${sandbox.address}\n  kubernetes cluster.local {\n    kubeconfig kubeconfig rig\n  }\n}\n`,
   );
   sandbox.startDaemon("coredns", []);
 }
