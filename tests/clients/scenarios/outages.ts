@@ -76,7 +76,7 @@ export const OUTAGES: Scenarios = {
     far.close();
     for (const caller of [client, await open({ url })])
       for (const name of [match, result])
-        await expect(caller.endMatch(name, BRIEFLY)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
+        await expect(caller.endMatch(name)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
   },
 
   async "a leaked server's refusal does not keep a client from ending its own"(open) {
