@@ -12,9 +12,11 @@ const TESTS = /^(tests|docs|examples|benchmarks)\/|^vitest\.config\.ts$/;
 const CLIENTS = /^(clients|sdks)\//;
 /** The quick start's game and fleet are part of the product. */
 const BUNDLED_GAME = /^examples\/simple-game-server\/(.*\.ts|fleet\.yaml)$/;
+/** Some client tests run in the simulation, which assembles the programs from their internal modules. */
+const SIMULATION = /^tests\/fault-simulation\//;
 
 export const isFromRelease = (path: string, clients: Clients): boolean =>
-  (TESTS.test(path) && !BUNDLED_GAME.test(path)) || (clients === "old" && CLIENTS.test(path));
+  (TESTS.test(path) && !BUNDLED_GAME.test(path) && !SIMULATION.test(path)) || (clients === "old" && CLIENTS.test(path));
 
 const listFiles = (checkout: string, ...command: readonly string[]): string[] =>
   execFileSync("git", [...command, "-z"], { cwd: checkout, encoding: "utf8", maxBuffer: Infinity })
