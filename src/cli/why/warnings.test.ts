@@ -56,5 +56,5 @@ test("a game's exit belongs only to its own match", async () => {
     const match = { namespace: "default", gameServerName: "reused", startedAt: time(start), endedAt: end && time(end) };
     return (await warningsOfMatch(client, match as FoundMatch)).gameWarnings?.length ?? 0;
   };
-  expect([await during(1, 2), await during(3, 5), await during(3), await during(6)]).toEqual([0, 1, 1, 0]);
+  expect([await during(1, 2), await during(3, 5), await during(3), await during(4)]).toEqual([0, 1, 1, 0]);
 });

@@ -46,9 +46,9 @@ export function warningsIn(events: readonly Event[]): Warnings {
 export async function warningsOfMatch(client: Reader, match: FoundMatch): Promise<Warnings> {
   const { namespace, gameServerName, startedAt = "", endedAt = "" } = match;
   const events = await warningEvents(client, namespace, `,involvedObject.name=${gameServerName}`);
-  // Events have whole seconds.
+  // Events have whole seconds. One from the match's first second is the last match's, because it follows an exit by several.
   const isOutside = (event: Event): boolean =>
-    timeOf(event) + 1000 <= Date.parse(startedAt) || timeOf(event) > Date.parse(endedAt);
+    timeOf(event) <= Date.parse(startedAt) || timeOf(event) > Date.parse(endedAt);
   return warningsIn(events.filter((event) => event.reason !== GAME_EXITED || !isOutside(event)));
 }
 
