@@ -1,4 +1,5 @@
 /** Generates one reference page per kind, and an index. */
+import { isDeepStrictEqual } from "node:util";
 import { code, table } from "../reference/markdown.ts";
 import { type Elsewhere, type Field, fieldsOf } from "./fields.ts";
 import { contractKinds, type Kind } from "./kinds.ts";
@@ -8,7 +9,7 @@ const GENERATED = "<!-- Generated from the schemas by `npm run generate -- kinds
 /** The contents of `docs/reference/kinds/`, by file name. */
 export function kindPages(): ReadonlyMap<string, string> {
   const kinds = contractKinds();
-  return new Map([["README.md", index(kinds)], ...kinds.map((kind) => [fileOf(kind), page(kind)] as const)]);
+  return new Map([["README.md", index(kinds)], ...kinds.map((kind) => [fileOf(kind), page(kind, kinds)] as const)]);
 }
 
 const fileOf = ({ kind }: Kind): string => `${kind.toLowerCase()}.md`;
@@ -23,13 +24,14 @@ function index(kinds: readonly Kind[]): string {
   return `# Kinds\n\n${GENERATED}\n\n${table(["Kind", "API", "Names", "Description"], rows)}\n`;
 }
 
-function page(kind: Kind): string {
+function page(kind: Kind, kinds: readonly Kind[]): string {
+  const fleet = kinds.find((other) => other.kind === "Fleet" && other !== kind);
   const parts = [
     `# ${kind.kind}`,
     GENERATED,
     String(kind.schema.description),
     aboutOf(kind),
-    ...sections(fieldsOf(kind.schema, elsewhere(kind))),
+    ...sections(fieldsOf(kind.schema, elsewhere(kind)), fleet ? fieldsOf(fleet.schema, elsewhere(fleet)) : []),
   ];
   return `${parts.join("\n\n")}\n`;
 }
@@ -46,12 +48,25 @@ function aboutOf({ apiVersion, plural, shortNames, subresources, columns, stored
   return lines.map((line) => `- ${line}`).join("\n");
 }
 
-function sections(fields: readonly Field[]): readonly string[] {
+/** A field that equals the Fleet's, with all of its members, is only named. */
+function sections(fields: readonly Field[], fleetFields: readonly Field[]): readonly string[] {
+  const ofFleet = Map.groupBy(fleetFields, topField);
   return ["spec", "status"].flatMap((part) => {
     const rows = fields.filter(({ path }) => path.startsWith(`${part}.`));
-    return rows.length === 0 ? [] : [`## ${code(part)}`, fieldTable(rows)];
+    if (rows.length === 0) return [];
+    const shared = [...Map.groupBy(rows, topField)]
+      .filter(([name, group]) => isDeepStrictEqual(group, ofFleet.get(name)))
+      .map(([name]) => name);
+    return [
+      `## ${code(part)}`,
+      ...(shared.length > 0 ? [`As in a [Fleet](fleet.md#${part}): ${shared.map(code).join(", ")}.`] : []),
+      fieldTable(rows.filter((row) => !shared.includes(topField(row)))),
+    ];
   });
 }
+
+/** `spec.ports` for `spec.ports[].name`. */
+const topField = ({ path }: Field): string => path.split(/[.[{]/, 2).join(".");
 
 function fieldTable(fields: readonly Field[]): string {
   const rows = fields.map((field) => [
@@ -59,10 +74,17 @@ function fieldTable(fields: readonly Field[]): string {
     field.type,
     field.default === undefined ? "" : code(field.default),
     field.limits.join("; "),
-    [field.meaning.replaceAll("<", "&lt;"), ...(field.membersAs ? [`Fields: ${field.membersAs}.`] : [])].join(" "),
+    meaningOf(field, fields),
     field.gate ? `[${field.gate}](../feature-gates.md)` : "",
   ]);
   return table(["Field", "Type", "Default", "Limits", "Meaning", "Gate"], rows);
+}
+
+function meaningOf({ meaning, membersAs }: Field, fields: readonly Field[]): string {
+  const text = meaning.replaceAll("<", "&lt;");
+  if (!membersAs) return text;
+  const first = fields.find(({ path }) => code(path) === membersAs);
+  return first?.meaning === meaning ? `See ${membersAs}.` : `${text} Fields: ${membersAs}.`;
 }
 
 const POD_TEMPLATE =
