@@ -117,6 +117,7 @@ test("a launched game cannot return its server to the pool", async () => {
   await server.ready();
   await server.pass(5000);
   expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", true]);
+  expect(server.recorder.events.filter(({ reason }) => reason === "SDKChangeDropped")).toHaveLength(1);
 });
 
 test("a launched game is warned once that a later Ready() does not end its match", async () => {

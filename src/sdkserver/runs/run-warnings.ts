@@ -13,7 +13,7 @@ import {
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { isInMatch } from "#rules/match/read.ts";
+import { isInMatch, isLoaded } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { SessionOptions } from "../session-options.ts";
 import type { Change } from "../writes/decide-types.ts";
@@ -72,6 +72,8 @@ export class RunWarnings {
     const isTest = state.phase === "Testing";
     // Stadion itself calls `Ready()` for an idle server, and for a game without an SDK.
     const isFromGame = (isTest || isInMatch(server)) && !server.spec.launch?.readyOnPort;
+    // The first call may have come before a restart of the SDK server.
+    if (state.phase === "Unknown" && isLoaded(server.metadata.annotations)) this.#readyCalls ||= 1;
     if (isFromGame && change.type === "state" && change.state === "RequestReady" && ++this.#readyCalls === 2)
       this.#record("SDKChangeDropped", REPEATED_READY);
     if (!isTest) return;
