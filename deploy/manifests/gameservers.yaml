@@ -8,7 +8,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.6.0
+    chart: stadion-0.7.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -30,7 +30,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.6.0
+    chart: stadion-0.7.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -44,7 +44,7 @@ metadata:
   name: "agones-sdk"
   labels:
     app: agones
-    chart: stadion-0.6.0
+    chart: stadion-0.7.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -62,7 +62,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.6.0
+    chart: stadion-0.7.0
     heritage: Helm
     release: agones-manual
   annotations:
