@@ -26,15 +26,17 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
   /** When each server's next check is due, by key. */
   const specChecks = new Map<string, number>();
   const portChecks = new Map<string, number>();
+  /** A closed port is checked twice, because the game may be about to open it, or may just have exited. */
+  const secondChecks = new Set<string>();
 
   const observe = (server: GameServer): void => {
     const key = objectKey(server);
     if (isDevelopment(server)) return;
     if (!specChecks.has(key)) specChecks.set(key, 0);
-    if (!portChecks.has(key) && acceptsPlayers(server)) portChecks.set(key, clock.monotonic() + BIND_GRACE_MS);
+    if (!portChecks.has(key) && acceptsPlayers(server)) portChecks.set(key, 0);
   };
   const forget = (server: GameServer): void => {
-    for (const checks of [specChecks, portChecks]) checks.delete(objectKey(server));
+    for (const checks of [specChecks, portChecks, secondChecks]) checks.delete(objectKey(server));
   };
   gameServers.addHandler({ add: observe, update: observe, delete: forget });
 
@@ -53,7 +55,14 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
       record(server, "NotSupported", serverWarnings(server.spec, Boolean(controllerOf(server)), machine));
     const ready = takeDue(portChecks);
     const listening = ready.length > 0 ? await listeningPorts() : undefined;
-    for (const server of ready) record(server, "PortNotListening", portWarnings(server, listening));
+    for (const server of ready) {
+      const [key, warnings] = [objectKey(server), portWarnings(server, listening)];
+      if (secondChecks.delete(key)) record(server, "PortNotListening", warnings);
+      else if (warnings.length > 0 && portChecks.has(key)) {
+        secondChecks.add(key);
+        portChecks.set(key, clock.monotonic() + BIND_GRACE_MS);
+      }
+    }
   };
 
   return {
