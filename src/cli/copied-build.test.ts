@@ -101,6 +101,20 @@ test("a release is refused if a rebuild has removed the link to the saves", asyn
   expect((await mapping())?.snapshot?.links).toEqual([]);
 });
 
+test("an undo to a build without the link to the saves needs --force", async () => {
+  const { release, run, client, fleet } = await setUp();
+  await release();
+  await recordRevision(client, await fleet(), 1);
+  mkdirSync("world");
+  symlinkSync("../world", "build/world");
+  await release();
+  await recordRevision(client, await fleet(), 2);
+  const err = expect.stringContaining("world is not a link");
+  expect(await run("rollout undo arena")).toMatchObject({ code: 1, err });
+  expect(await run("rollout undo arena --force")).toMatchObject({ code: 0, err });
+  expect((await run("rollout undo arena --to-revision 2")).code).toBe(0);
+});
+
 test("an older agent is given no copied build, and could not start in one", async () => {
   const { release, agent, mapping } = await setUp();
   await release();

@@ -3,10 +3,18 @@ import { resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import { type Build, type ImageMap, mappedCommand, recordedBuild, wrapperArguments } from "#api/stadion/image-map.ts";
+import {
+  type Build,
+  type ImageMap,
+  mappedCommand,
+  recordedBuild,
+  type Snapshot,
+  wrapperArguments,
+} from "#api/stadion/image-map.ts";
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
 import { gameOf, imagesOf } from "./images.ts";
+import { lostLink } from "./snapshots/paths.ts";
 import { hasSnapshot, snapshotsFolder } from "./snapshots/store.ts";
 
 /** For each revision, the files that have changed since `stadion run` released it. */
@@ -23,8 +31,10 @@ export async function overwrittenFiles(map: ImageMap, revisions: readonly Revisi
 
 export interface LostBuild {
   readonly message: string;
-  /** True for a missing snapshot, or an overwritten build of `run`. That of a manifest is not refused, as on Kubernetes. */
+  /** True for a missing snapshot or link, or an overwritten build of `run`. That of a manifest is not refused, as on Kubernetes. */
   readonly needsForce: boolean;
+  /** What to do, if putting the build back is not enough. */
+  readonly remedy?: string;
 }
 
 /** Why new servers of `target` may not run the files that it was released with. */
@@ -36,18 +46,8 @@ export async function lostBuild(
   dataDir: string | undefined,
 ): Promise<LostBuild | undefined> {
   const mapped = mappedCommand(map, gameOf(target.template).image ?? "");
-  if (mapped?.snapshot) {
-    if (dataDir && !hasSnapshot(dataDir, mapped.snapshot))
-      return {
-        message: `the snapshot of revision ${target.number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
-        needsForce: true,
-      };
-    if (mappedCommand(map, gameOf(fleet.spec.template).image ?? "")?.snapshot) return undefined;
-    return {
-      message: `revision ${target.number} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
-      needsForce: false,
-    };
-  }
+  const running = mappedCommand(map, gameOf(fleet.spec.template).image ?? "");
+  if (mapped?.snapshot) return snapshotProblem(target.number, mapped.snapshot, running?.snapshot, dataDir);
   const build = recordedBuild(mapped);
   const files = changedFiles(build, await readBuild(Object.keys(build)));
   if (files.length > 0)
@@ -62,6 +62,31 @@ export async function lostBuild(
   return {
     message: `Stadion cannot restore the files of revision ${target.number}: a later revision has the same folder and command, so new servers run whatever is now in ${start.folder}`,
     needsForce: false,
+  };
+}
+
+function snapshotProblem(
+  revision: number,
+  snapshot: Snapshot,
+  running: Snapshot | undefined,
+  dataDir: string | undefined,
+): LostBuild | undefined {
+  if (dataDir && !hasSnapshot(dataDir, snapshot))
+    return {
+      message: `the snapshot of revision ${revision} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
+      needsForce: true,
+    };
+  if (!running)
+    return {
+      message: `revision ${revision} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
+      needsForce: false,
+    };
+  const link = lostLink(running, snapshot);
+  if (!link) return undefined;
+  return {
+    message: `in revision ${revision}, ${link} is not a link out of the build, so whatever the game saves there is lost`,
+    needsForce: true,
+    remedy: "Release that build again with the link",
   };
 }
 

@@ -135,7 +135,7 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   if (problem?.needsForce && !options.force)
     throw new StadionError(
       "Refused",
-      `${problem.message}. Put that build back and try again, or add --force to restore only the template`,
+      `${problem.message}. ${problem.remedy ?? "Put that build back and try again"}, or add --force to restore only the template`,
     );
   const changed = await undoRollout(client, fleet, revision);
   const { number } = revision;

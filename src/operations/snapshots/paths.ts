@@ -60,13 +60,17 @@ export function pathProblem(
   return outside && `${outside} leads out of the server's copy of ${folder}. Use an absolute path`;
 }
 
+/** A link out of the running build that the next one lacks. */
+export const lostLink = (running: Snapshot | undefined, { links = [] }: Snapshot): string | undefined =>
+  running?.links?.find((path) => !links.includes(path));
+
 /** Throws `StadionError` if a link through which the game may save is gone, as after a clean rebuild. */
-export function requireLinks(running: Snapshot | undefined, { source, links = [] }: Snapshot): void {
-  const lost = running?.links?.find((path) => !links.includes(path));
+export function requireLinks(running: Snapshot | undefined, next: Snapshot): void {
+  const lost = lostLink(running, next);
   if (lost)
     throw new StadionError(
       "Refused",
-      `${join(source, lost)} is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link. If you removed it on purpose, release once without copying`,
+      `${join(next.source, lost)} is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link. If you removed it on purpose, release once without copying`,
     );
 }
 
