@@ -1,5 +1,6 @@
 /** Applies the manifests of one command or call, with checks and errors that need to know all of them. */
 
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -161,12 +162,20 @@ export class ApplyBatch {
   }
 
   async #checkReplicas(fleet: KubeObject, { object, resized }: Applied): Promise<void> {
-    if (!resized || resized.to > resized.from) return;
+    const { spec } = fleet as Partial<Fleet>;
+    const runsOneGame = spec?.replicas === 1 && spec.strategy?.type === "Recreate" && !this.#hasAutoscaler(fleet);
+    const shrinks = resized && resized.to <= resized.from;
+    if (!shrinks && !runsOneGame) return;
     const path = pathOf(FLEETAUTOSCALERS, this.#namespaceOf(fleet));
     // The fleet has been applied, so this must not fail the command.
     const stored = await this.#transport.exchange({ method: "GET", path }).catch(() => ({ items: [] }));
     const { items } = stored as unknown as { items: readonly FleetAutoscaler[] };
-    if (this.#hasAutoscaler(fleet) || items.some((each) => scales(each, object as unknown as KubeObject)))
+    const autoscaler = items.find((each) => scales(each, object as unknown as KubeObject));
+    if (runsOneGame && autoscaler && autoscaler.spec.policy.buffer?.maxReplicas !== 1)
+      this.#options.warned?.(
+        `Fleet "${fleet.metadata.name}": spec.replicas is 1, but FleetAutoscaler "${autoscaler.metadata.name}" can add servers. If they would overwrite each other's save, delete that autoscaler and apply again`,
+      );
+    else if (shrinks && (autoscaler || this.#hasAutoscaler(fleet)))
       this.#options.warned?.(
         `Fleet "${fleet.metadata.name}": spec.replicas shrinks it from ${resized.from} to ${resized.to}, which removes idle servers until its autoscaler adds them again. Remove spec.replicas from the manifest`,
       );

@@ -102,6 +102,23 @@ export function testApply(open: () => Promise<(words: readonly string[]) => Prom
       });
   });
 
+  test("a fleet for one world is warned of an earlier autoscaler that can add servers", async () => {
+    const { apply } = await setUp();
+    const fleet = parse(FLEET);
+    const world = JSON.stringify({ ...fleet, spec: { ...fleet.spec, replicas: 1, strategy: { type: "Recreate" } } });
+    expect((await apply(world)).err).not.toContain("FleetAutoscaler");
+    await apply(autoscaler("arena"));
+    await apply(FLEET.replace("replicas: 0", "replicas: 2"));
+    for (const _ of ["shrinks", "unchanged"]) {
+      const { code, err } = await apply(world);
+      expect([code, err]).toEqual([0, expect.stringContaining("delete that autoscaler")]);
+      expect(err).not.toContain("Remove spec.replicas");
+    }
+    expect((await apply(`${world}\n---\n${autoscaler("arena")}`)).err).not.toContain("FleetAutoscaler");
+    await apply(autoscaler("arena").replace(/(bufferSize|maxReplicas): \d+/g, "$1: 1"));
+    expect((await apply(world)).err).not.toContain("FleetAutoscaler");
+  });
+
   test("a change that cannot reach a standalone server's Pod gets a warning", async () => {
     const { apply } = await setUp();
     const fleet = parse(FLEET);
