@@ -58,6 +58,22 @@ describe("status", () => {
     }
   });
 
+  test.each([
+    [1, 0, 2, true],
+    [1, 1, 2, false],
+    [1, 0, 3, false],
+    [0, 0, 2, false],
+  ])(
+    "with %i servers, %i of them new, and stable revision %i, warns of an untried build: %s",
+    async (replicas, updatedReplicas, stableRevision, warns) => {
+      const { run, client, stored } = await setUp({ phase: "Complete", stableRevision, updatedReplicas });
+      const fleet = await stored();
+      await client.updateStatus(FLEETS, { ...fleet, status: { ...fleet.status, replicas } });
+      const { code, err } = await run("rollout status arena");
+      expect([code, err.includes("no server runs revision 3")]).toEqual([0, warns]);
+    },
+  );
+
   test("waits for the new rollout after a restart, and fails if --revision names another revision", async () => {
     const { run, start, report } = await setUp();
     await run("rollout restart arena");

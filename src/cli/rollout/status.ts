@@ -97,6 +97,12 @@ function* warningsOf(fleet: Fleet): Generator<readonly [key: string, warning: st
       `revision ${revision} ${describeMatches(matches)}, and still takes new ones.${adviceOn(fleet, revision)}`,
     ];
   const rollout = fleet.status?.rollout;
+  const isUntried = rollout?.updatedReplicas === 0 && rollout.revision !== rollout.stableRevision;
+  if (isUntried && rollout.phase === "Complete" && fleet.status?.replicas)
+    yield [
+      "untried",
+      `no server runs revision ${rollout.revision} yet, because all are in use. It may still fail to start.`,
+    ];
   const stops = describeFailedStops(rollout);
   if (stops) yield [`stops ${rollout?.revision}`, `${stops}. If a script calls Shutdown, it may be hiding crashes.`];
 }

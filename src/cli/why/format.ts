@@ -21,7 +21,11 @@ export function formatExplanation(
 ): string {
   const { kind, name, namespace, summary, undoFleet, gameWarnings = [], stopWarnings = [] } = found;
   const body =
-    found.kind === "Fleet" ? fleetLines(found) : found.kind === "Match" ? matchLines(found) : serverLines(found);
+    found.kind === "Fleet"
+      ? fleetLines(found, stadion)
+      : found.kind === "Match"
+        ? matchLines(found)
+        : serverLines(found);
   const warnings = [...gameWarnings, ...stopWarnings].map((each) => `Warning: ${oneLine(each)}`);
   const hints = [...warnings, ...nodeLines(found, stadion), ...adviceLines(found)];
   if (undoFleet)
@@ -109,8 +113,8 @@ function earlierRevision({ failures: [first], revision }: FleetExplanation): num
   return revision === undefined || first?.revision === revision ? undefined : first?.revision;
 }
 
-function fleetLines(found: FleetExplanation): string[] {
-  const { findings, failures, output, revision } = found;
+function fleetLines(found: FleetExplanation, stadion: string): string[] {
+  const { findings, failures, output } = found;
   const lines = findings.map((finding) => `  ${oneLine(finding)}`);
   const [first] = failures;
   if (!first) return [...lines, "", "No failures are recorded."];
@@ -119,7 +123,7 @@ function fleetLines(found: FleetExplanation): string[] {
     ["FAILED SERVER", "REASON", "IN MATCH", "EXIT", "ENDED", "NODE", "REVISION"],
     failures.slice(0, MAX_ROWS).map(failureRow),
   );
-  const current = earlierRevision(found) ? currentRevisionLines(revision, failures) : [];
+  const current = earlierRevision(found) ? currentRevisionLines(found, stadion) : [];
   return [...lines, "", table, ...more, ...current, ...outputLines(outputTitle(first), output)];
 }
 
@@ -140,11 +144,12 @@ const failureRow = ({
 const outputTitle = ({ gameServerName, revision }: Ending): string =>
   `Last output of ${oneLine(gameServerName)}${revision ? ` (revision ${revision})` : ""}:`;
 
-function currentRevisionLines(revision: number | undefined, failures: readonly Ending[]): string[] {
+function currentRevisionLines({ revision, failures, namespace }: FleetExplanation, stadion: string): string[] {
   const own = failures.find((each) => each.revision === revision);
-  return own
-    ? outputLines(outputTitle(own), own.output)
-    : ["", `The current revision, ${revision}, has no recorded failure.`];
+  if (!own) return ["", `The current revision, ${revision}, has no recorded failure.`];
+  if (own.output?.trim()) return outputLines(outputTitle(own), own.output);
+  const why = `${stadion} why ${shellWord(own.gameServerName)}${namespaceFlag(namespace)}`;
+  return ["", oneLine(`The current revision, ${revision}, has failed too. For details: ${why}`)];
 }
 
 function outputLines(title: string, output: string | undefined): string[] {

@@ -243,3 +243,12 @@ test("a fleet's failures are labelled with their revisions, and an earlier one d
   await record("new", { revision: 2, inMatch: false, output: "no licence" });
   expect((await run("why arena")).out).toContain("new (revision 2):\n  no licence");
 });
+
+test("a failure of the current revision is named even if its record has no output", async () => {
+  const { run, client, record } = await open();
+  const fleet = await client.create(FLEETS, fleetOf("arena", 1));
+  await client.updateStatus(FLEETS, { ...fleet, status: { rollout: { revision: 2 } } });
+  await record("old", { revision: 1 });
+  await record("new", { revision: 2, inMatch: false, output: undefined });
+  expect((await run("why arena")).out).toMatch(/revision, 2, .* why new$/m);
+});
