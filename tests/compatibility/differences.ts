@@ -19,6 +19,21 @@ export const DIFFERENCES: readonly Difference[] = [
     from: "`stadion images add",
     to: '"stadion --data-dir " + cluster.dataDir + ` images add',
   },
+  {
+    reason: "text for people",
+    why: "`why` labels each failure with its revision.",
+    file: "docs/tutorial.md",
+    from: `NODE
+arena-m2fmb-2gjxd  Crashed  no        1     2026-12-27T09:05:32Z  vm
+...
+
+Last output of arena-m2fmb-2gjxd:`,
+    to: `NODE  REVISION
+arena-m2fmb-2gjxd  Crashed  no        1     2026-12-27T09:05:32Z  vm    2
+...
+
+Last output of arena-m2fmb-2gjxd (revision 2):`,
+  },
 ];
 
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
