@@ -58,7 +58,7 @@ async function main(): Promise<boolean> {
   try {
     if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams}.full.test.ts"))
       PREVIOUS_RELEASES.forEach(buildPreviousRelease);
-    if (!smoke && selectsPodTests("regions.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
+    if (!smoke && selectsPodTests("{regions,processor}.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
     if (!smoke && selectsPodTests("reuse.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_REUSE);
   } catch (error) {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);

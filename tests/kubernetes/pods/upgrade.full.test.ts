@@ -1,6 +1,6 @@
 /** Upgrades an installation of each earlier release and rolls it back, as docs/guides/kubernetes-install.md describes. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
@@ -35,6 +35,7 @@ beforeAll(async () => {
     (await PodCluster.connect()).sandbox.ctr("images", "import", release.images);
   }
 });
+afterAll(async () => (await PodCluster.connect()).reset());
 
 /** Everything that would change if a fleet's server were replaced or its game restarted. */
 async function snapshot({ client }: PodCluster) {
@@ -62,7 +63,6 @@ test.each(UPGRADES)(
   async ({ from, helm, valuesFlag }) => {
     const cluster = await PodCluster.connect(helm);
     await cluster.reset();
-    onTestFinished(() => cluster.reset());
     await cluster.helm(
       "install",
       RELEASE,
@@ -116,50 +116,52 @@ test.each(UPGRADES)(
   },
 );
 
-test.each(["0.5.0", "0.4.0"])("runners and SDK servers of %s survive an upgrade and a rollback", async (old) => {
-  const from = PREVIOUS_RELEASES.find(({ version }) => version === old);
-  const cluster = await PodCluster.connect();
-  await cluster.reset();
-  onTestFinished(() => cluster.reset());
-  await loadNativeGame(cluster.sandbox);
-  const helm = async (...args: readonly string[]) => {
-    await cluster.helm(...args);
-    await cluster.untilServing();
-    await cluster.kubectl("rollout", "status", "daemonset", `--namespace=${SYSTEM}`, "--timeout=240s");
-  };
-  const playing = new Map<string, { match: Match; process: string }>();
-  const play = async (name: string) => {
-    // On a server of 0.4.0, the test run can reply until the match has loaded.
-    const fields = name.endsWith("launched") ? { loadSeconds: 30 } : {};
-    const match = await retry(() => apiAllocator(cluster)(name, fields));
-    playing.set(name, { match, process: await retry(() => send(match, "WHO")) });
-    return match.gameServerName;
-  };
-  const addFleets = (prefix: string) =>
-    Promise.all(
-      (["sidecar", "node"] as const).flatMap((sdkServer) =>
-        Object.entries({ reused: {}, launched: { launch: { when: "Allocated" } } }).map(async ([kind, spec]) => {
-          const name = `${prefix}-${sdkServer}-${kind}`;
-          const options = { sdkServer, maxMatches: 10, spec: { health: { disabled: true }, ...spec } };
-          await retry(() => cluster.apply(nativeFleet(name, 1, options)));
-          await play(name);
-        }),
-      ),
-    );
-  const expectNextMatches = async () => {
-    for (const [name, { match, process }] of [...playing]) {
-      expect(await send(match, "WHO"), name).toBe(process);
-      await send(match, "SHUTDOWN");
-      expect(await play(name)).toBe(match.gameServerName);
-    }
-  };
+test.each(["0.6.0", "0.5.0", "0.4.0"])(
+  "runners and SDK servers of %s survive an upgrade and a rollback",
+  async (old) => {
+    const from = PREVIOUS_RELEASES.find(({ version }) => version === old);
+    const cluster = await PodCluster.connect();
+    await cluster.reset();
+    await loadNativeGame(cluster.sandbox);
+    const helm = async (...args: readonly string[]) => {
+      await cluster.helm(...args);
+      await cluster.untilServing();
+      await cluster.kubectl("rollout", "status", "daemonset", `--namespace=${SYSTEM}`, "--timeout=240s");
+    };
+    const playing = new Map<string, { match: Match; process: string }>();
+    const play = async (name: string) => {
+      // On a server of 0.4.0, the test run can reply until the match has loaded.
+      const fields = name.endsWith("launched") ? { loadSeconds: 30 } : {};
+      const match = await retry(() => apiAllocator(cluster)(name, fields));
+      playing.set(name, { match, process: await retry(() => send(match, "WHO")) });
+      return match.gameServerName;
+    };
+    const addFleets = (prefix: string) =>
+      Promise.all(
+        (["sidecar", "node"] as const).flatMap((sdkServer) =>
+          Object.entries({ reused: {}, launched: { launch: { when: "Allocated" } } }).map(async ([kind, spec]) => {
+            const name = `${prefix}-${sdkServer}-${kind}`;
+            const options = { sdkServer, maxMatches: 10, spec: { health: { disabled: true }, ...spec } };
+            await retry(() => cluster.apply(nativeFleet(name, 1, options)));
+            await play(name);
+          }),
+        ),
+      );
+    const expectNextMatches = async () => {
+      for (const [name, { match, process }] of [...playing]) {
+        expect(await send(match, "WHO"), name).toBe(process);
+        await send(match, "SHUTDOWN");
+        expect(await play(name)).toBe(match.gameServerName);
+      }
+    };
 
-  const values = `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from?.tag}`;
-  await helm("install", RELEASE, from?.chart ?? "", "--create-namespace", `--values=${TEST_VALUES}`, values);
-  await addFleets("old");
-  await helm("upgrade", RELEASE, CHART, "--reset-then-reuse-values", `--set=agones.image.tag=${DEFAULT_TAG}`);
-  await expectNextMatches();
-  await addFleets("new");
-  await helm("rollback", RELEASE);
-  await expectNextMatches();
-});
+    const values = `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from?.tag}`;
+    await helm("install", RELEASE, from?.chart ?? "", "--create-namespace", `--values=${TEST_VALUES}`, values);
+    await addFleets("old");
+    await helm("upgrade", RELEASE, CHART, "--reset-then-reuse-values", `--set=agones.image.tag=${DEFAULT_TAG}`);
+    await expectNextMatches();
+    await addFleets("new");
+    await helm("rollback", RELEASE);
+    await expectNextMatches();
+  },
+);
