@@ -1,10 +1,11 @@
 import { defineConfig } from "vitest/config";
 
-/** Node loads the sources itself, as it does for a person; Vite's own modules make every call across files slower. */
-const experimental = { viteModuleRunner: false, nodeLoader: false };
-
-/** The workers, and the programs that tests start, compile each file only once. */
-const env = { NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/compile` };
+export const nativeModules = {
+  // Node loads the sources itself, because Vite's own modules make every call across files slower.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // The workers, and the programs that tests start, compile each file only once.
+  env: { NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/compile` },
+};
 
 /** Unit and property tests sit beside the source; whole-system tests live in `tests/` and start real processes. */
 export default defineConfig({
@@ -17,8 +18,7 @@ export default defineConfig({
       {
         test: {
           name: "unit",
-          experimental,
-          env,
+          ...nativeModules,
           include: ["src/**/*.test.ts", "examples/**/*.test.ts", "tools/**/*.test.ts"],
           setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           // No module holds state, so test files may share a worker and load each module once.
@@ -32,8 +32,7 @@ export default defineConfig({
       {
         test: {
           name: "system",
-          experimental,
-          env,
+          ...nativeModules,
           isolate: false,
           include: ["tests/**/*.test.ts"],
           // Of configurations of their own: they need more than npm brings.
@@ -47,8 +46,7 @@ export default defineConfig({
       {
         test: {
           name: "wire",
-          experimental,
-          env,
+          ...nativeModules,
           include: ["tests/wire/*.test.ts"],
           globalSetup: ["tests/process-harness/run-folder.ts"],
           // It runs alone, because a timeout in one of its six programs would change a recorded response.

@@ -1,8 +1,10 @@
 import { defineConfig } from "vitest/config";
+import { nativeModules } from "../../vitest.config.ts";
 
 /** These tests need the toolchains of several languages. Run them through `run.ts`. */
 export default defineConfig({
   test: {
+    ...nativeModules,
     name: "conformance",
     root: `${import.meta.dirname}/../..`,
     include: ["tests/conformance/**/*.test.ts"],

@@ -13,8 +13,9 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { Program } from "#tests/process-harness/program.ts";
 import { kubeconfigs } from "./agreement/agree.ts";
+import { programFile } from "./rig/child.ts";
 
-const BIN = join(import.meta.dirname, "../../src/bin/extensions.ts");
+const BIN = programFile("extensions");
 const authority = await createAuthority({ commonName: "ca", clock });
 const issue = (commonName: string) => authority.issue({ commonName, addresses: ["127.0.0.1"] });
 

@@ -10,11 +10,9 @@ import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { ApiServer } from "./agreement/api-server.ts";
-import { Child } from "./rig/child.ts";
+import { Child, programFile } from "./rig/child.ts";
 import { startControlPlane } from "./rig/control-plane.ts";
 import { installExtensions, register, startExtensions } from "./rig/extensions.ts";
-
-const PROCESSOR = join(import.meta.dirname, "..", "..", "src", "bin", "processor.ts");
 
 test("a waiting, keyed allocation survives a crash of the processor, and the next processor releases its lease on shutdown", async () => {
   await using cleanup = new AsyncDisposableStack();
@@ -30,7 +28,7 @@ test("a waiting, keyed allocation survives a crash of the processor, and the nex
   const kubeconfig = `--kubeconfig=${server.kubeconfig}`;
   const [grpcPort, httpPort] = [await freePort(), await freePort()];
   const command = [
-    PROCESSOR,
+    programFile("processor"),
     kubeconfig,
     "--listen-address=127.0.0.1",
     "--leader-election",
@@ -80,6 +78,8 @@ test("a waiting, keyed allocation survives a crash of the processor, and the nex
     expect(counted).toEqual(expect.arrayContaining(["Served 1", "Failed 1"]));
   });
 
+  // A standby has served so far. Only the leader releases the lease.
+  await eventually(() => expect(second.output).toContain("became leader"), { within: 60_000 });
   await second.stop();
   expect(second.exitCode).toBe(0);
   expect(second.output).not.toContain('"fatal"');

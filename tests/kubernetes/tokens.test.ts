@@ -7,10 +7,10 @@ import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { Release } from "./matchmakers/release.ts";
-import { Child, waitFor } from "./rig/child.ts";
+import { Child, programFile, waitFor } from "./rig/child.ts";
 
 const openRelease = await Release.startCluster();
-const ALLOCATOR = join(import.meta.dirname, "../../src/bin/allocator.ts");
+const ALLOCATOR = programFile("allocator");
 const SETTINGS = ["agones.crds.install=true", "agones.registerWebhooks=false"];
 
 /** With the Deployment's variables and service account, and copies of its Secrets. */

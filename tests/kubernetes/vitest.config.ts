@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { nativeModules } from "../../vitest.config.ts";
 
 const slow = process.env.STADION_SMOKE ? ["**/*.full.test.ts"] : [];
 const root = `${import.meta.dirname}/../..`;
@@ -14,7 +15,8 @@ export const common = {
 /** The smoke tests mostly wait. Some of the others load the machine, so those run alone. */
 const withoutPods = {
   ...common,
-  env: { NODE_COMPILE_CACHE: `${root}/node_modules/.cache/compile` },
+  ...nativeModules,
+  isolate: false,
   fileParallelism: true,
   maxWorkers: process.env.STADION_SMOKE ? 2 : 1,
 };

@@ -1,7 +1,7 @@
 /** Runs one scenario against both the embedded API server and a real one, and compares the results. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, inject, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import type { JsonValue } from "#api/meta/json.ts";
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSION } from "../../../tools/kubernetes-tools.ts";
 import { ApiServer } from "./api-server.ts";
@@ -89,7 +89,3 @@ export function agree(name: string, scenario: Scenario, both: () => Both = share
     expect(found).toEqual([]);
   });
 }
-
-afterAll(() => {
-  for (const server of servers ?? []) server.close();
-});

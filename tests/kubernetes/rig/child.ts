@@ -4,8 +4,13 @@ import { once } from "node:events";
 import { openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemClock as clock } from "#runtime/clock.ts";
+import { isBundled, root } from "../../../tools/bundled.mjs";
 
 const STOP_WITHIN_MS = 10_000;
+
+/** One of Stadion's programs. An up-to-date bundle is preferred, because it starts much faster than the sources. */
+export const programFile = (name: string): string =>
+  join(root, isBundled() ? `dist/${name}.mjs` : `src/bin/${name}.ts`);
 
 export class Child {
   readonly name: string;

@@ -19,13 +19,12 @@ import { runGroups } from "#runtime/runnable.ts";
 import { askForState } from "#tests/controller-harness/changes.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 import { ApiServer } from "../agreement/api-server.ts";
-import { Child, waitFor } from "./child.ts";
+import { Child, programFile, waitFor } from "./child.ts";
 import { startControlPlane } from "./control-plane.ts";
 import { startEmbedded } from "./embedded.ts";
 import { installExtensions } from "./extensions.ts";
 import { kubeconfigFor } from "./permissions.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..", "..");
 const LEASE_NAMESPACE = "agones-system";
 const TIMEOUT_MS = 60_000;
 
@@ -138,7 +137,7 @@ function startControllerProcess(name: string, kubeconfig: string, folder: string
     "--log-level=debug",
     `--feature-gates=${encodeFeatureGates(GATES)}`,
   ];
-  return new Child(name, process.execPath, [join(ROOT, "src", "bin", "controller.ts"), ...flags, ...more], folder);
+  return new Child(name, process.execPath, [programFile("controller"), ...flags, ...more], folder);
 }
 
 /** Resolves with the controller that leads, once one does. */

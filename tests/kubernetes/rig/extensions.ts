@@ -9,11 +9,10 @@ import { apiService, webhookConfigurations } from "#extensions/testing/registrat
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { type ApiResponse, type ApiServer, objectPath } from "../agreement/api-server.ts";
-import { Child, waitFor } from "./child.ts";
+import { Child, programFile, waitFor } from "./child.ts";
 import { kubeconfigFor } from "./permissions.ts";
 
 const SERVICE = { namespace: "agones-system", name: "agones-controller-service" };
-const ROOT = join(import.meta.dirname, "..", "..", "..");
 
 /** The condition of an APIService that is available. */
 const AVAILABLE = '"type":"Available"';
@@ -75,7 +74,7 @@ export async function startExtensions(
     name,
     process.execPath,
     [
-      join(ROOT, "src", "bin", "extensions.ts"),
+      programFile("extensions"),
       `--cert-file=${join(folder, "certs", "server.crt")}`,
       `--key-file=${join(folder, "certs", "server.key")}`,
       "--webhook-port=0",
