@@ -3,6 +3,7 @@ import { dispatch } from "./dispatch.ts";
 
 await dispatch("generate", {
   chart: () => import("./generate-chart.ts"),
+  comparison: () => import("./generate-comparison.ts"),
   kinds: () => import("./generate-kinds.ts"),
   kubernetes: () => import("./generate-kubernetes-tables.ts"),
   proto: () => import("./generate-proto.ts"),

@@ -1,0 +1,19 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { CHART_FILE, drawChart } from "./chart.ts";
+import { savedComparisons } from "./results.ts";
+
+test("the chart shows the saved results", () => {
+  const committed = readFileSync(join(import.meta.dirname, "../..", CHART_FILE), "utf8");
+  expect(committed, "run npm run generate -- comparison").toBe(drawChart(savedComparisons()));
+});
+
+test.each([
+  [1, 4],
+  [4, 1],
+])("the bars for %i and %i are in proportion", (stadion, agones) => {
+  const chart = drawChart([{ title: "Time", unit: "ms", stadion, agones }]);
+  const widthOf = (value: number) => Number(new RegExp(`width="(\\d+)".*>${value} ms<`).exec(chart)?.[1]);
+  expect(widthOf(stadion) / widthOf(agones)).toBeCloseTo(stadion / agones, 1);
+});

@@ -1,0 +1,39 @@
+/** Draws comparisons as pairs of bars in SVG. Each pair has its own scale, which starts at zero. */
+import type { Comparison } from "./results.ts";
+
+export const CHART_FILE = "docs/images/comparison.svg";
+
+const [WIDTH, TOP, ROW_HEIGHT] = [760, 48, 44];
+const BAR = { left: 320, maxWidth: 340, height: 15 };
+const SYSTEMS = [
+  { field: "stadion", name: "Stadion", color: "#1f6feb" },
+  { field: "agones", name: "Agones", color: "#afb8c1" },
+] as const;
+
+const labeledBar = (x: number, y: number, width: number, color: string, label: string): string =>
+  `<rect x="${x}" y="${y}" width="${width}" height="${BAR.height}" fill="${color}"/><text x="${x + width + 6}" y="${y + 12}">${label}</text>`;
+
+function drawRow(row: Comparison, index: number): readonly string[] {
+  const y = TOP + index * ROW_HEIGHT;
+  const scale = BAR.maxWidth / Math.max(row.stadion, row.agones);
+  return [
+    `<text x="16" y="${y + 20}">${row.title}</text>`,
+    ...SYSTEMS.map(({ field, color }, position) => {
+      const label = `${row[field].toLocaleString("en-US")} ${row.unit}`;
+      return labeledBar(BAR.left, y + position * (BAR.height + 1), Math.round(scale * row[field]), color, label);
+    }),
+  ];
+}
+
+export function drawChart(rows: readonly Comparison[]): string {
+  const height = TOP + rows.length * ROW_HEIGHT;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">`,
+    "<title>Stadion compared with Agones</title>",
+    '<rect width="100%" height="100%" fill="#fff"/>',
+    '<text x="16" y="26" font-weight="bold">Shorter is better. Each pair has its own scale.</text>',
+    ...SYSTEMS.map(({ name, color }, position) => labeledBar(BAR.left + 100 * position, 14, BAR.height, color, name)),
+    ...rows.flatMap(drawRow),
+    "</svg>\n",
+  ].join("\n");
+}

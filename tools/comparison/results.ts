@@ -1,0 +1,49 @@
+/** Reads the saved results of the benchmarks that run on both Stadion and Agones. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { randomDay } from "../../benchmarks/bad-days/random-days.ts";
+import { SavedScores } from "../../benchmarks/bad-days/saved-scores.ts";
+import type { Figure } from "../../benchmarks/figure.ts";
+
+/** The lower value is the better one. */
+export interface Comparison {
+  readonly title: string;
+  readonly unit: string;
+  readonly stadion: number;
+  readonly agones: number;
+}
+
+const BENCHMARKS = join(import.meta.dirname, "..", "..", "benchmarks");
+const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(101 + index));
+
+export const savedComparisons = (): readonly Comparison[] => [
+  lostMatches(),
+  savedFigure("Time for one allocation", "pod-burst", "pod-allocation-alone"),
+  savedFigure("Time for each allocation in a burst", "pod-burst", "pod-allocation-burst"),
+  savedFigure("CPU time to replace a server (one run)", "reuse", "replaced-match-cpu"),
+  savedFigure("Sidecar: CPU time to start", "sdk-cost", "sidecar-start-cpu-60"),
+  savedFigure("Sidecar: CPU time for a minute of a match", "sdk-cost", "sidecar-match-cpu-60"),
+  savedFigure("Sidecar: memory", "sdk-cost", "sidecar-memory-60"),
+  savedFigure("Optional node SDK server: memory per game", "sdk-cost", "node-localhost-memory-60"),
+];
+
+function lostMatches(): Comparison {
+  const lostOn = (system: string): number => {
+    const saved = new SavedScores(join(BENCHMARKS, "bad-days", `${system}.json`));
+    return RANDOM_DAYS.reduce((lost, day) => {
+      const score = saved.of(day);
+      if (!score) throw new Error(`benchmarks/bad-days/${system}.json has no current result for ${day.name}`);
+      return lost + score.asked - score.played;
+    }, 0);
+  };
+  const title = `Lost on ${RANDOM_DAYS.length} random bad days`;
+  return { title, unit: "matches", stadion: lostOn("stadion"), agones: lostOn("agones") };
+}
+
+function savedFigure(title: string, benchmark: string, name: string): Comparison {
+  const file = `results/${benchmark}.jsonl`;
+  const lines = readFileSync(join(BENCHMARKS, file), "utf8").trim().split("\n");
+  const figure = lines.map((line): Figure => JSON.parse(line)).find((each) => each.name === name);
+  if (!figure?.against) throw new Error(`benchmarks/${file} has no figure ${name} with a baseline`);
+  return { title, unit: figure.unit, stadion: figure.value, agones: figure.against };
+}
