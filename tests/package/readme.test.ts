@@ -57,9 +57,11 @@ test.runIf(canUnshare)("the README's local commands and code work in order", asy
     }
   }
   expect(output).toContain("Welcome to dunes");
-  // The manifest's servers serve the same matchmaker.
-  await succeeds(beside("sed -i s/my-game/packaged-game/ matchmaker/match.mjs"));
-  expect(await succeeds(beside("npx stadion rollout status packaged-game; node matchmaker/match.mjs"))).toContain(
+  await succeeds(beside("npx stadion rollout status packaged-game"));
+  // Under the first fleet's name, the manifest's servers replace those of `run`, and serve the same matchmaker.
+  const manifest = "examples/arena/fleet.yaml";
+  await succeeds(beside(`sed -i s/packaged-game/my-game/ ${manifest}; npx stadion apply -f ${manifest}`));
+  expect(await succeeds(beside("npx stadion rollout status my-game; node matchmaker/match.mjs"))).toContain(
     "Welcome to dunes",
   );
   expect((await beside("npx stadion stop").ended).code).toBe(0);
