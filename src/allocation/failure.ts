@@ -18,6 +18,8 @@ export interface Failure extends Routing {
   /** This cluster has no server, which the aggregated API reports as a success. Agones makes another cluster's an error. */
   readonly state?: "UnAllocated" | "Contention" | undefined;
   readonly explanation?: readonly SelectorExplanation[] | undefined;
+  /** The key is pinned to a cluster that the request does not select, so that cluster was not asked. */
+  readonly isPinnedElsewhere?: boolean;
   /** For the log. */
   readonly cause?: unknown;
 }

@@ -117,7 +117,8 @@ class MatchAllocation {
     const { request, call, chain, servers, lost } = this.#context;
     if (outcome.type !== "allocated") {
       // The key belongs to an earlier request or another region, whose server the caches may not show yet.
-      const isTaken = outcome.failure.code === "AlreadyExists" || outcome.failure.info.reason === "BAD_POLICY";
+      const { code, info, isPinnedElsewhere } = outcome.failure;
+      const isTaken = code === "AlreadyExists" || info.reason === "BAD_POLICY" || isPinnedElsewhere;
       if (!isTaken || !(await this.#refresh())) return true;
       return this.#current ? this.#current.matchUid === current?.matchUid : this.#keyWithoutServer === key;
     }

@@ -43,7 +43,10 @@ interface Target {
 
 type Alternatives = Pick<Visit, "hasFallback" | "isOptional">;
 
-const NOT_SELECTED = "the idempotency key was used in a cluster that no selected policy names";
+const NOT_SELECTED = refused({
+  ...badPolicy("the idempotency key was used in a cluster that no selected policy names").failure,
+  isPinnedElsewhere: true,
+});
 const NOT_RECORDED = refused(failure("DeadlineExceeded", "could not record the idempotency key: timed out"));
 
 export class MultiClusterRequest {
@@ -230,7 +233,7 @@ export class MultiClusterRequest {
     const name = await this.#inTime((signal) =>
       pin.acquire(preferred?.explanation.cluster, (cluster) => named(cluster) !== undefined, signal),
     );
-    if (name === undefined && pin.cluster !== undefined) this.#outcome ??= refused(badPolicy(NOT_SELECTED).failure);
+    if (name === undefined && pin.cluster !== undefined) this.#outcome ??= NOT_SELECTED;
     const target = named(name);
     if (preferred && target !== preferred && preferred.explanation.result === "NotTried")
       this.#explain(preferred, "NotTried", "the idempotency key is pinned to another cluster");
