@@ -300,6 +300,16 @@ describe("a launched game", () => {
     },
   );
 
+  test("keeps its allocation's values if the SDK server restarted while the server was Ready", async () => {
+    const game = new Game({ launch: { when: "Allocated" }, reuse: undefined });
+    await game.report({});
+    await game.pass();
+    game.crash();
+    await game.launch();
+    await game.reset();
+    expect(await game.values()).toEqual(TAKEN);
+  });
+
   test("adds its own initial values once, and can change them", async () => {
     const game = open();
     await game.launch();

@@ -23,8 +23,8 @@ async function repeatInUs(faults: ServeMatches[]) {
   return { name, takenInUs: await us.allocated() };
 }
 
-test("a repeat gets its match's server after a lookup that timed out", async () => {
-  expect(await repeatInUs([hang])).toEqual({ name: "eu-1", takenInUs: [] });
+test("a repeat gets its match's server after a lookup that failed twice", async () => {
+  expect(await repeatInUs([fail, fail])).toEqual({ name: "eu-1", takenInUs: [] });
 });
 
 test("a repeat gets its match's server before the cache shows it", async () => {
