@@ -110,6 +110,8 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
   for (let party = 0; party < FINAL_PARTIES; party++) home.supervise("a party", backends.serveParty(true));
   await partiesLeave();
   if (has("typed-server-updates")) await tried(updateWithoutNulls(context));
+  // An SDK call is recorded when it returns, so the history must not end between its write and its response.
+  await context.timeline.sleep(1000);
 }
 
 export async function explore(

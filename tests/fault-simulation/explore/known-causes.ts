@@ -28,6 +28,18 @@ export function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolea
   return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
 }
 
+/** The longest that a sidecar takes to save its journal. */
+const SAVE_MS = 10;
+
+/** Whether the sidecar was killed before it had saved that the server's next game is yet to be launched. */
+export function wasKilledBeforeFirstSave({ entry, ofServer, facts }: Evidence): boolean {
+  const offer = select(ofServer, "stored", { state: "RequestReady" }).at(-1);
+  const start = select(ofServer, "became", { state: "Scheduled" }).at(-1) ?? offer;
+  if (!start || !offer || entry.type !== "stored" || entry.by !== "sidecar") return false;
+  const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: entry.server });
+  return between(kills, start.at - LAG_MS, offer.at + SAVE_MS).length > 0;
+}
+
 export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
   select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
 
@@ -183,12 +195,14 @@ export function endedDuringLookup(entry: EntryOf<"called">, home: string | undef
   const { call, match, server, error, message, since } = entry;
   if (call !== "confirm" || server || error !== "UnavailableError") return false;
   const [dead] = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
-  if (!dead?.region || dead.region === home || !message?.startsWith(`${urlOf(dead.region)}: no response`)) return false;
+  if (!dead?.region || dead.region === home) return false;
+  const outages = [`${urlOf(dead.region)}: no response`, `cluster "${dead.region}" did not respond`];
+  if (!outages.some((each) => message?.includes(each))) return false;
   const played = facts.playing(match, since, since + 1)?.server;
   const lookupEnd = since + CONFIRM_LOOKUP_MS;
   // A match that timed out for lack of this confirmation is another failure.
   const hasOtherCause = between(facts.ofServer(played), since, lookupEnd).some(
     (each) => each.type === "fault" || (each.type === "finished" && each.match === match),
   );
-  return hasOtherCause && isEnding(facts.stateAt(played, lookupEnd)?.state ?? "");
+  return hasOtherCause && facts.stateAt(played, lookupEnd)?.state !== "Allocated";
 }

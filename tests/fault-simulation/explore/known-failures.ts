@@ -16,6 +16,7 @@ import {
   ofCall,
   outagesBeforeElection,
   takenAfterUnseenExit,
+  wasKilledBeforeFirstSave,
   wasLeftBeforeArrivalWasStored,
   wasLeftBeforeHoldWasSeen,
   wasResetAfterReady,
@@ -46,6 +47,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a match keeps what its allocation has set"],
     features: ["launch", "initial-values"],
     shows: wasResetAfterReady,
+  },
+  {
+    name: "a launched game's initial values erase its allocation's if its sidecar was killed before the server was Ready",
+    rules: ["a match keeps what its allocation has set"],
+    features: ["launch", "initial-values", "sidecar-kills"],
+    shows: wasKilledBeforeFirstSave,
   },
   {
     name: "initial values that wait for a restarted sidecar's first read erase an allocation's",
@@ -130,6 +137,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
   },
   {
+    name: "two reports of a crash wait with different keys if both have tried a dead region",
+    rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
+    features: ["regions", "double-reports", "dead-region"],
+    shows: ofCall(({ since, at }, _, { ofMatch, facts }) => {
+      const reports = select(between(ofMatch, since, at), "called", { call: "replace" });
+      const hasWaited = ({ server }: EntryOf<"called">): boolean =>
+        select(between(facts.ofServer(server), since, at), "became", { state: "Ready" }).length > 0;
+      const deaths = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
+      return deaths.length > 0 && reports.every(hasWaited);
+    }),
+  },
+  {
     name: "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first",
     rules: [SPLIT],
     features: ["failover", "double-reports"],
@@ -177,7 +196,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       return select(between(facts.history, entry.since, entry.at), "stored", { by: "allocator" }).some(
         ({ server, state, at }) =>
           state !== "Allocated" &&
-          facts.stateAt(server, entry.since)?.match === entry.match &&
+          facts.stateAt(server, at - 1)?.match === entry.match &&
           callsThatTook({ ...evidence, entry: { ...entry, server }, ofServer: facts.ofServer(server, at) }, home).some(
             (each) => each.call === "repeat" && isCutOff(each),
           ),
@@ -236,6 +255,17 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a call fails only because of a fault"],
     features: ["keys", "claims", "dead-region"],
     shows: ofCall(endedDuringLookup),
+  },
+  {
+    name: "endMatch by ID ends its match, but fails if another region is recovering from a restore and then dies",
+    rules: ["a call fails only because of a fault"],
+    features: ["end-match", "restore", "dead-region"],
+    shows: ofCall(({ call, server, error, since, at }, home, { ofMatch, facts }) => {
+      const [dead] = select(between(facts.history, since, at), "fault", { fault: "dead-region" });
+      if (call !== "end" || server || error !== "OutcomeUnknownError" || !dead || dead.region === home) return false;
+      const faults = facts.faults(["allocator"], { region: dead.region }, since, since);
+      return faults.some(({ fault }) => fault === "restore") && select(between(ofMatch, since, at), "cut").length > 0;
+    }),
   },
   {
     name: "getMatch returns the lost server just after its replacement",

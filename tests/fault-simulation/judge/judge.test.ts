@@ -315,16 +315,18 @@ test.for(["Scheduled", "RequestReady"])("a new server in %s may have the name of
   expect(broken(gone, { ...next, allocation: "first" })).toEqual(revived);
 });
 
-test("an unlock may erase an allocation's lock only if the two overlap", () => {
+test("an unlock may erase an allocation's lock only if it overlaps or follows it, in a game that already ran", () => {
   const values = { locked: "true" };
-  const violations = (since: number, at: number) =>
+  const violations = (since: number, at: number, isLaunched = false) =>
     judge([
       { ...party, values, at: 0 },
       { ...taken, values, at: 1000 },
+      ...(isLaunched ? [{ ...started, at: 1001 }] : []),
       { ...asked, call: "Set", key: "locked", since, at },
       { ...written, values: {}, at: 1020 },
     ]).length;
   expect([violations(990, 1010), violations(990, 1000), violations(100, 1010)]).toEqual([0, 1, 1]);
+  expect([violations(1005, 1010), violations(1005, 1010, true)]).toEqual([0, 1]);
 });
 
 test("a claim may end a match only until it is confirmed", () => {

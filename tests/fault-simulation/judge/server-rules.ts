@@ -103,10 +103,11 @@ function erasedValues({ old, next, streak: [taken] }: Write, facts: Facts): Find
   const keys = Object.keys(facts.request(taken.request)?.values ?? {});
   if (old.state !== "Allocated" || next.state !== old.state || taken.by !== "allocator") return undefined;
   if (keys.length === 0 || hasQuit(next, taken.at, facts)) return undefined;
-  // An unlock that overlaps the allocation may count as coming after it.
+  // An unlock that overlaps or follows the allocation may release its lock, unless it is a launched game's initial value.
+  const isLaunched = select(between(facts.ofServer(next.server), taken.at, next.at), "started").length > 0;
   const unlocks = select(facts.ofServer(next.server), "asked", { call: "Set", key: "locked" });
   const mayUnlock = unlocks.some(
-    ({ since, at }) => since <= taken.at && taken.at < at && taken.at - since <= UNLOCK_READ_MS,
+    ({ since, at }) => !isLaunched && since <= next.at && taken.at < at && taken.at - since <= UNLOCK_READ_MS,
   );
   return { wrong: keys.some((key) => old.values[key] && !next.values[key] && !(key === "locked" && mayUnlock)) };
 }
