@@ -145,7 +145,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       const hasWaited = ({ server }: EntryOf<"called">): boolean =>
         select(between(facts.ofServer(server), since, at), "became", { state: "Ready" }).length > 0;
       const deaths = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
-      return deaths.length > 0 && reports.every(hasWaited);
+      return deaths.length > 0 && reports.length > 1 && reports.every(hasWaited);
     }),
   },
   {
