@@ -223,3 +223,72 @@ describe("without safeguards, a server on a terminating node", () => {
     expect(outcomes).toEqual(["UnAllocated", "Allocated"]);
   });
 });
+
+describe("on a node that the Cluster Autoscaler is removing", () => {
+  const scaleDown = (client: Client, node = "node-1") => taint(client, node, "ToBeDeletedByClusterAutoscaler");
+  const evictable = (server: GameServer): GameServer => ({
+    ...server,
+    spec: { ...server.spec, eviction: { safe: "Always" } },
+    status: { ...server.status, eviction: { safe: "Always" } },
+  });
+  const waiting = requestOf({ waitSeconds: 1, explain: true });
+
+  test.each([
+    ["waits", waiting, {}],
+    ["has another URL", requestOf({ explain: true }), { hint: { id: "call", next: "url", followsOverload: false } }],
+  ] as const)("an evictable Ready server is not given to a request that %s", async (_, request, call) => {
+    const { world, client, engine } = await open([evictable(serverOf("a"))]);
+    await scaleDown(client);
+    await world.settle();
+    const result = await world.until(engine.allocate("default", request, call));
+    expect(nameOf(result)).toBe("UnAllocated");
+    expect(explanationLines(result.explanation ?? [])[0]).toContain("is not about to be evicted removed 1");
+  });
+
+  test.each([{}, { exclusiveKey: "world" }])("it is the last resort of the request %j", async (spec) => {
+    const { client, allocate } = await open([evictable(serverOf("a")), on("node-2", serverOf("b"))]);
+    await scaleDown(client);
+    await cordon(client, "node-2");
+    expect([await allocate(), await allocate(requestOf(spec))]).toEqual(["b", "a"]);
+  });
+
+  test("a request fails over to another cluster", async () => {
+    const { world, client, send } = await openFakeClusters(["local", "far"]);
+    await new Nodes(client).add("node-1");
+    await world.make(evictable(serverOf("a")));
+    await scaleDown(client);
+    await world.settle();
+    expect((await send()).outcome).toBe("far");
+  });
+
+  test("a waiting request gets it as soon as the autoscaler keeps the node", async () => {
+    const { world, client, engine } = await open([evictable(serverOf("a"))]);
+    await scaleDown(client);
+    await world.settle();
+    const served = vi.fn();
+    void engine
+      .allocate("default", requestOf({ waitSeconds: 30 }))
+      .then(nameOf)
+      .then(served);
+    await world.clock.advance(1000);
+    expect(served).not.toHaveBeenCalled();
+    await restore(client, "node-1");
+    await world.clock.advance(10);
+    expect(served).toHaveBeenCalledWith("a");
+  });
+
+  test("a waiting request still gets a protected server, and an evictable one that Karpenter is replacing", async () => {
+    const { client, allocateMany } = await open([serverOf("a"), on("node-2", evictable(serverOf("b")))]);
+    await scaleDown(client);
+    await taint(client, "node-2", "karpenter.sh/disrupted");
+    expect((await allocateMany(2, waiting)).sort()).toEqual(["a", "b"]);
+  });
+
+  test("a waiting request still joins a running match or world", async () => {
+    const { client, allocate } = await open([evictable(sharedServer("room", 2n)), evictable(serverOf("world"))]);
+    const world = requestOf({ exclusiveKey: "world", waitSeconds: 1 });
+    expect(await allocate(world)).toBe("world");
+    await scaleDown(client);
+    expect([await allocate(world), await allocate(roomRequest({ waitSeconds: 1 }))]).toEqual(["world", "room"]);
+  });
+});

@@ -43,7 +43,12 @@ export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly 
   );
 
 /** Idle servers of these kinds are replaced, unless their fleet has opted out. */
-const MOVABLE: readonly Eligibility[] = [...LEAVING, ELIGIBILITY.openUntilTermination, ELIGIBILITY.nodeUnavailable];
+const MOVABLE: readonly Eligibility[] = [
+  ...LEAVING,
+  ELIGIBILITY.evicting,
+  ELIGIBILITY.openUntilTermination,
+  ELIGIBILITY.nodeUnavailable,
+];
 
 /**
  * The avoided Ready servers that nothing is going to replace, so that the fleet must grow to have its buffer elsewhere.

@@ -143,6 +143,22 @@ test.each<[string, string, string | undefined, Scene]>([
     "get nodes",
     { ...WITH_READY, nodes: [node("node-1", UNREACHABLE), node("node-2", DRAINED), node("node-3")] },
   ],
+  [
+    "evictable servers on a node that is being removed",
+    "Drain",
+    "get nodes",
+    {
+      ...WITH_READY,
+      servers: WITH_READY.servers.map((each) => ({
+        ...each,
+        status: { ...each.status, eviction: { safe: "Always" } },
+      })),
+      nodes: [
+        node("node-1", { taints: [{ key: "ToBeDeletedByClusterAutoscaler", effect: "NoSchedule" }] }),
+        node("node-2"),
+      ],
+    },
+  ],
   ["a quota", "CreationRefused", "describe fleet arena", growing("CreationRefused")],
   [
     "Ready servers on a drained node",

@@ -190,6 +190,7 @@ function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
       servers: living,
       allocatable: ready.filter((server) => eligibilityOf(server).rank !== "Never"),
       stranded: ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.nodeUnavailable),
+      evicting: ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.evicting),
       inUse: living.filter((server) => !isDeletable(server)).length,
       nodeVerdict: decideBadNodes({ endings, servers: living, nodes, now }),
     };

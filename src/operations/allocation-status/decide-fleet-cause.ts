@@ -25,6 +25,8 @@ export interface FleetFacts {
   readonly allocatable: readonly GameServer[];
   /** Ready servers whose node is out of service. */
   readonly stranded: readonly GameServer[];
+  /** Those of `allocatable` that the Cluster Autoscaler is about to evict. */
+  readonly evicting: readonly GameServer[];
   /** Allocated and Reserved servers. */
   readonly inUse: number;
   readonly nodeVerdict: NodeVerdict;
@@ -74,7 +76,7 @@ function deletion({ fleet, autoscaler, inUse }: FleetFacts): Finding | undefined
 
 /** One drained node among many is not the cause of a shortage, unless the fleet's servers were there and fit nowhere else. */
 function lostNodes(
-  { fleet, sets, servers, stranded, allocatable }: FleetFacts,
+  { fleet, sets, servers, stranded, allocatable, evicting }: FleetFacts,
   { nodes, isLocal }: Hosts,
 ): Finding | undefined {
   const isOut = (node: Node): boolean => !!nodeDeparture(node) || isUnreachable(node);
@@ -87,7 +89,10 @@ function lostNodes(
   const own = nodes.filter((node) => used.has(nameOf(node)));
   const hasNoOther = suitable.length > 0 && suitable.every(isOut);
   const fitsNowhereElse = own.length > 0 && own.every(isOut) && sets.some(lacksNodes);
-  if (allocatable.length > 0 && allocatable.every(isOpenUntilTermination)) return onlyTerminating(fleet);
+  if (allocatable.length > 0 && allocatable.every(isOpenUntilTermination))
+    return onlyShortLived(fleet, "terminating nodes");
+  if (allocatable.length > 0 && evicting.length === allocatable.length)
+    return onlyShortLived(fleet, "nodes that the Cluster Autoscaler is removing");
   if (!hasNoOther && !fitsNowhereElse && (stranded.length === 0 || allocatable.length > 0)) return undefined;
   const out = hasNoOther ? suitable : own.filter(isOut);
   const leaving = out.filter((node) => nodeDeparture(node));
@@ -102,10 +107,10 @@ function lostNodes(
   return drain(leaving, isLocal);
 }
 
-const onlyTerminating = (fleet: Fleet): Finding => ({
+const onlyShortLived = (fleet: Fleet, nodes: string): Finding => ({
   reason: "Drain",
   subject: subjectOf(fleet),
-  message: `The Ready servers of fleet ${nameOf(fleet)} are on terminating nodes. Only requests that can neither wait nor fail over get them.`,
+  message: `The Ready servers of fleet ${nameOf(fleet)} are on ${nodes}. Only requests that can neither wait nor fail over get them.`,
   advice: "Let the fleet grow on other nodes. To see the nodes",
   command: "get nodes",
 });

@@ -80,6 +80,7 @@ const when = (applies: boolean, clause: string, matches: Clause["matches"]): Cla
 const CONDITIONS: readonly (readonly [readonly Eligibility[], string])[] = [
   [[ELIGIBILITY.deleting], "not being deleted"],
   [[ELIGIBILITY.nodeUnavailable, ELIGIBILITY.nodeTerminating, ELIGIBILITY.openUntilTermination], "node is in service"],
+  [[ELIGIBILITY.evicting], "is not about to be evicted"],
   [[ELIGIBILITY.disconnected, ELIGIBILITY.keptDisconnected], "SDK streams are open"],
   [[ELIGIBILITY.expiring], "lifetime is not ending"],
   [[ELIGIBILITY.rejected], "version is not rejected"],

@@ -15,14 +15,15 @@ const TIERS: readonly (readonly Eligibility[])[] = [
   ...ALLOCATABLE.filter((each) => !NORMAL.includes(each) && !LEAVING.includes(each)).map((each) => [each]),
 ];
 
-const LASTING: readonly Eligibility[] = ALLOCATABLE.filter((each) => each !== ELIGIBILITY.openUntilTermination);
+const JOINABLE: readonly Eligibility[] = ALLOCATABLE.filter((each) => each !== ELIGIBILITY.openUntilTermination);
+const LASTING: readonly Eligibility[] = JOINABLE.filter((each) => each !== ELIGIBILITY.evicting);
 
 /**
  * The servers that a request may get without naming their match. `hasAlternative`: it can wait, or try another cluster. A world
  * never opens on a terminating node, where nobody could join it.
  */
 export const acceptedBy = (spec: GameServerAllocationSpec, hasAlternative: boolean): readonly Eligibility[] =>
-  hasAlternative || spec.exclusiveKey ? LASTING : ALLOCATABLE;
+  hasAlternative ? LASTING : spec.exclusiveKey ? JOINABLE : ALLOCATABLE;
 
 /**
  * Follows `findByTier`, except that a named match is taken wherever it runs. `accepted` is from `acceptedBy`. `reconsider` may

@@ -9,6 +9,7 @@ import type { NodeAvailability } from "./leaving-node.ts";
 const server = { metadata: {}, spec: {} } as GameServer;
 const expiring = withDrainWarning(server, "lifetime", { reason: "MaxAllocatedSeconds", deadline: 9000 });
 const warnedTwice = withDrainWarning(expiring, "node", { reason: "NodeLeaving", deadline: 1000 });
+const evictable = (state: string) => ({ ...server, status: { state, eviction: { safe: "Always" } } }) as GameServer;
 const deleted = { metadata: { deletionTimestamp: "2030-01-01T00:00:00Z" } } as GameServer;
 
 test.each<[keyof typeof ELIGIBILITY, GameServer, NodeAvailability, weight: string]>([
@@ -21,6 +22,11 @@ test.each<[keyof typeof ELIGIBILITY, GameServer, NodeAvailability, weight: strin
   ["rejected", server, "NotReady", "0"],
   ["expiring", expiring, "Leaving", "0"],
   ["expiring", warnedTwice, "Leaving", "10"],
+  ["nodeLeaving", evictable("Ready"), "Leaving", "10"],
+  ["nodeLeaving", evictable("Allocated"), "ScalingDown", "10"],
+  ["nodeNotReady", evictable("Allocated"), "ScalingDownNotReady", "10"],
+  ["evicting", evictable("Ready"), "ScalingDown", "0"],
+  ["evicting", evictable("Ready"), "ScalingDownNotReady", "10"],
   ["nodeUnavailable", expiring, "Unavailable", "0"],
   ["deleting", retired(expiring), "Unavailable", "0"],
   ["deleting", deleted, "Available", "10"],

@@ -28,6 +28,8 @@ export const ELIGIBILITY = {
   rejected: { rank: "LastResort", reason: "version is rejected" },
   expiring: { rank: "LastResort", reason: "lifetime is ending" },
   keptDisconnected: { rank: "LastResort", reason: "SDK stream is lost" },
+  /** Ready, on a node that the Cluster Autoscaler is removing. A request that could get a server later or elsewhere does not get it. */
+  evicting: { rank: "LastResort", reason: "about to be evicted" },
   /** In a fleet without safeguards. A request that could get a server later or elsewhere treats it like `nodeTerminating`. */
   openUntilTermination: { rank: "LastResort", reason: "node is terminating" },
   /** A running match, which a request can still reach by naming it. */
@@ -57,14 +59,20 @@ export function eligibilityOf(server: GameServer, node: NodeAvailability, set: G
   if (node === "Terminating") return onTerminatingNode(server);
   if (server.status?.state !== "Allocated") {
     if (isDisconnected(server)) return ELIGIBILITY.disconnected;
+    if (isAboutToBeEvicted(server, node)) return ELIGIBILITY.evicting;
     if (streamStateOf(server) === "Kept") return ELIGIBILITY.keptDisconnected;
   }
   if (drainWarning(server, "lifetime")) return ELIGIBILITY.expiring;
   if (allocationWeight(set) === 0) return ELIGIBILITY.rejected;
-  if (node === "NotReady") return ELIGIBILITY.nodeNotReady;
+  if (node === "NotReady" || node === "ScalingDownNotReady") return ELIGIBILITY.nodeNotReady;
   if (node === "Available") return ELIGIBILITY.normal;
   return node === "Cordoned" && !hasCordonGraceEnded(server) ? ELIGIBILITY.nodeCordoned : ELIGIBILITY.nodeLeaving;
 }
+
+const isAboutToBeEvicted = ({ status }: GameServer, node: NodeAvailability): boolean =>
+  (node === "ScalingDown" || node === "ScalingDownNotReady") &&
+  status?.state === "Ready" &&
+  status.eviction?.safe === "Always";
 
 function onTerminatingNode(server: GameServer): Eligibility {
   const isAllocated = server.status?.state === "Allocated";

@@ -3,6 +3,7 @@ import type { Node, NodeCondition, Taint } from "#api/core/node.ts";
 import { nodeAvailability, nodeDeparture } from "./leaving-node.ts";
 
 const SPOT = "aws-node-termination-handler/spot-itn";
+const SCALE_DOWN = "ToBeDeletedByClusterAutoscaler";
 const node = (parts: Partial<Node> = {}): Node => ({ apiVersion: "v1", kind: "Node", metadata: {}, ...parts });
 const tainted = (...taints: Omit<Taint, "effect">[]) =>
   node({ spec: { taints: taints.map((taint) => ({ ...taint, effect: "NoSchedule" })) } });
@@ -21,6 +22,13 @@ test.each([
     tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }),
     `taint ${SPOT}`,
     "Terminating",
+  ],
+  ["a node that is being scaled down", tainted({ key: SCALE_DOWN }), `taint ${SCALE_DOWN}`, "ScalingDown"],
+  [
+    "a NotReady node that is being scaled down",
+    { ...ready("False"), spec: tainted({ key: SCALE_DOWN }).spec },
+    `taint ${SCALE_DOWN}`,
+    "ScalingDownNotReady",
   ],
   ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "NotReady"],
   ["a node that is shutting down", ready("False", "node is shutting down"), "shutting down", "Terminating"],
@@ -59,6 +67,7 @@ test("reports the earliest deadline of several taints", () => {
 test("configured taint lists replace the defaults, but the maintenance taint always applies", () => {
   const taints = { leaving: ["example.com/retiring"], termination: [] };
   expect(nodeAvailability(tainted({ key: SPOT }), taints)).toBe("Available");
+  expect(nodeAvailability(tainted({ key: SCALE_DOWN }), taints)).toBe("Available");
   expect(nodeAvailability(tainted({ key: "example.com/retiring" }), taints)).toBe("Leaving");
   expect(nodeDeparture(tainted({ key: "stadion.dev/maintenance", value: "kernel" }), taints)).toEqual({
     cause: "taint stadion.dev/maintenance",

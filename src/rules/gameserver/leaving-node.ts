@@ -4,6 +4,9 @@ import type { Node, NodeCondition, Taint } from "#api/core/node.ts";
 /** Set by `stadion drain`, and always a termination taint. Its optional value is the deadline in Unix seconds. */
 export const MAINTENANCE_TAINT = "stadion.dev/maintenance";
 
+/** The Cluster Autoscaler evicts a node's Pods a few seconds after it has set this taint, or else removes the taint again. */
+const SCALE_DOWN_TAINT = "ToBeDeletedByClusterAutoscaler";
+
 /** The taints that announce a node's removal. Only keys are compared, because values and effects vary with configuration. */
 export interface NodeTaints {
   /** The node is removed once its Pods have ended. */
@@ -23,7 +26,7 @@ export const DEFAULT_NODE_TAINTS: NodeTaints = {
     "karpenter.sh/disrupted",
     // Karpenter before 1.0.
     "karpenter.sh/disruption",
-    "ToBeDeletedByClusterAutoscaler",
+    SCALE_DOWN_TAINT,
     "aws-node-termination-handler/rebalance-recommendation",
     "aws-node-termination-handler/scheduled-maintenance",
   ],
@@ -83,7 +86,16 @@ function terminationBy(taint: Taint, { termination }: NodeTaints, seenAt?: numbe
 }
 
 /** What this means for a node's servers is decided in `gameserver/eligibility.ts`. */
-export type NodeAvailability = "Available" | "Cordoned" | "Leaving" | "NotReady" | "Terminating" | "Unavailable";
+export type NodeAvailability =
+  | "Available"
+  | "Cordoned"
+  | "Leaving"
+  | "NotReady"
+  // These two are like Leaving and NotReady, except that evictable Pods have only seconds left.
+  | "ScalingDown"
+  | "ScalingDownNotReady"
+  | "Terminating"
+  | "Unavailable";
 
 /**
  * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
@@ -103,12 +115,17 @@ export const isUnreachable = ({ spec }: Node): boolean =>
  */
 export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_TAINTS): NodeAvailability {
   const departure = nodeDeparture(node, taints);
-  if (isUnreachable(node) || node.spec?.taints?.some(({ key }) => key === MAINTENANCE_TAINT)) return "Unavailable";
+  if (isUnreachable(node) || hasTaint(node, MAINTENANCE_TAINT)) return "Unavailable";
   if (departure?.terminating) return "Terminating";
-  if ((readyCondition(node)?.status ?? "True") !== "True") return "NotReady";
+  const isReady = (readyCondition(node)?.status ?? "True") === "True";
+  if (hasTaint(node, SCALE_DOWN_TAINT) && taints.leaving.includes(SCALE_DOWN_TAINT))
+    return isReady ? "ScalingDown" : "ScalingDownNotReady";
+  if (!isReady) return "NotReady";
   if (isOnlyCordoned(departure)) return "Cordoned";
   return departure ? "Leaving" : "Available";
 }
+
+const hasTaint = ({ spec }: Node, key: string): boolean => spec?.taints?.some((taint) => taint.key === key) ?? false;
 
 const readyCondition = ({ status }: Node): NodeCondition | undefined =>
   status?.conditions?.find(({ type }) => type === "Ready");
