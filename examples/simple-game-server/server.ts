@@ -76,7 +76,7 @@ async function passthroughPort(sdk: SdkClient): Promise<number> {
 }
 
 async function listenUdp(address: string, port: number, context: CommandContext): Promise<void> {
-  const socket = createSocket("udp4", async (datagram, sender) => {
+  const socket = createSocket(address.includes(":") ? "udp6" : "udp4", async (datagram, sender) => {
     // Source port 0 is spoofed and cannot receive a reply.
     if (sender.port === 0) return;
     addPlayer(`UDP ${sender.address}:${sender.port}`, (line) =>

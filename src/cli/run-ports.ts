@@ -1,12 +1,13 @@
 /** Compares the ports that `run` advertises with those on which its game listens. */
 
 import { readdir, readlink } from "node:fs/promises";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import type { AgentContainer } from "#local/agent.ts";
-import { BIND_GRACE_MS, closedPorts } from "#local/manifest-support/listening-ports.ts";
+import { addressCheck, BIND_GRACE_MS, closedPorts } from "#local/manifest-support/listening-ports.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { listeningPorts, listeningSockets } from "#runtime/listening-ports.ts";
+import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
 import { membersOf } from "#runtime/socket-owner.ts";
 import type { GameOptions } from "./game-options.ts";
 
@@ -65,32 +66,38 @@ interface Started {
   readonly signal: AbortSignal;
 }
 
-/** A message about the addresses at which nothing listens. It waits only while a port is closed. */
+/** Messages about the addresses at which players would reach no game. It waits only while there are some. */
 export async function checkAddresses(
   { servers, containers, isCurrent, signal }: Started,
   options: GameOptions,
-): Promise<string | undefined> {
-  let listening = await listeningPorts();
-  if ((!listening || options.parameter) && typeof options.readyOnPort === "number")
-    return `Note: ${fixedPortAdvice(options.readyOnPort)}`;
-  const find = () =>
-    servers.flatMap((server) =>
+): Promise<readonly string[]> {
+  let sockets = await listeningSockets();
+  if ((!sockets || options.parameter) && typeof options.readyOnPort === "number")
+    return [`Note: ${fixedPortAdvice(options.readyOnPort)}`];
+  const findClosed = () => {
+    const listening = portsOf(sockets);
+    return servers.flatMap((server) =>
       closedPorts(server, listening)
         .slice(0, 1)
         .map((port) => ({ ...port, server })),
     );
+  };
+  const findUnreachable = (): string[] => [...new Set(servers.filter(isCurrent).flatMap(addressCheck(sockets)))];
+  const isPending = (): boolean => findClosed().some(({ server }) => isCurrent(server)) || findUnreachable().length > 0;
   const deadline = systemClock.monotonic() + BIND_GRACE_MS;
-  while (find().some(({ server }) => isCurrent(server)) && systemClock.monotonic() < deadline) {
+  while (isPending() && systemClock.monotonic() < deadline) {
     await systemClock.sleep(POLL_MS, signal);
-    listening = await listeningPorts();
+    sockets = await listeningSockets();
   }
-  const closed = find();
-  if (closed.length === 0) return undefined;
-  const addresses = closed.map(({ server, port, protocol }) => `${server.status?.address}:${port} (${protocol})`);
+  const [closed, warnings] = [findClosed(), findUnreachable().map((warning) => `Warning: ${warning}`)];
+  if (closed.length === 0) return warnings;
+  const addresses = closed.map(
+    ({ server, port, protocol }) => `${joinHostPort(server.status?.address, port)} (${protocol})`,
+  );
   const current = closed.find(({ server }) => isCurrent(server));
   const advice = current
     ? portAdvice(await gamePorts(current.server, containers), current.port, options) ||
       `The game is Ready, but has opened no port yet. ${USE_PORT}`
     : "An earlier version is still in use there.";
-  return `Warning: nothing listens at ${addresses.join(", ")}. ${advice}`;
+  return [`Warning: nothing listens at ${addresses.join(", ")}. ${advice}`, ...warnings];
 }

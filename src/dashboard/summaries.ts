@@ -1,5 +1,7 @@
 /** Small derivations that several views share. */
+
 import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerSpec, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Event } from "#api/core/event.ts";
@@ -53,8 +55,7 @@ export function addressesOf({
 }: Pick<GameServerStatus, "address" | "ports"> = {}): ServerRow["addresses"] {
   if (!address) return [];
   if (!ports?.length) return [{ name: "", address }];
-  const host = address.includes(":") ? `[${address}]` : address;
-  return ports.map(({ name = "", port }) => ({ name, address: `${host}:${port}` }));
+  return ports.map(({ name = "", port }) => ({ name, address: joinHostPort(address, port) }));
 }
 
 /** Pages are numbered from 1. A number beyond the end gives the last page, since lists shrink while they are shown. */

@@ -39,6 +39,8 @@ export interface AgentContainer {
   readonly logFile: string;
   /** If it is being stopped, the end of its grace period in milliseconds since the epoch. */
   readonly killAt?: number;
+  /** The ports, such as `UDP/7000`, that another program had when the process started. */
+  readonly takenPorts?: readonly string[];
 }
 
 export interface AgentEndedPod {

@@ -23,7 +23,7 @@ import type { GameServerSetLimits } from "#controllers/gameserverset/options.ts"
 import { type ControllerInformers, createControllerInformers } from "#controllers/informers.ts";
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { createReuseController } from "#controllers/lifetime/reuse-controller.ts";
-import { PortAllocator } from "#controllers/ports/port-allocator.ts";
+import { PortAllocator, type PortAllocatorOptions } from "#controllers/ports/port-allocator.ts";
 import type { PortRange } from "#controllers/ports/port-range.ts";
 import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
@@ -46,6 +46,8 @@ export interface ControllersOptions {
   readonly ranges: ReadonlyMap<string, PortRange>;
   /** Describes the setting behind `ranges`, for messages. */
   readonly portSetting?: string;
+  /** On the local cluster, the ports that have a listener. */
+  readonly listeners?: PortAllocatorOptions["listeners"];
   /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
   readonly keepsFiles?: boolean | undefined;
   /** True on the local cluster, where a new node address does not mean that a game has moved. */
@@ -93,7 +95,11 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   nodeCounts.follow(informers);
   const capacities = new FleetCapacities(informers);
 
-  const ports = new PortAllocator(options.ranges, { namedRanges: gates.PortRanges, product });
+  const ports = new PortAllocator(options.ranges, {
+    namedRanges: gates.PortRanges,
+    product,
+    listeners: options.listeners,
+  });
   ports.follow(informers);
 
   const recorders: (EventRecorder & Runnable)[] = [];

@@ -1,6 +1,7 @@
 /** Lists listening ports from the kernel's socket tables, without connecting to any. */
 import { readFile } from "node:fs/promises";
 
+export const SOCKET_TABLES: readonly string[] = ["tcp", "udp", "tcp6", "udp6"];
 const TCP_LISTEN = "0A";
 /** 127.0.0.0/8, also mapped to IPv6, and ::1, in little-endian words. */
 const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
@@ -8,14 +9,16 @@ const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
 /** Entries such as `UDP/7000`. `undefined` on a system without /proc/net. */
 export type ListeningPorts = ReadonlySet<string> | undefined;
 
-export async function listeningPorts(): Promise<ListeningPorts> {
-  const sockets = await listeningSockets();
-  return sockets && new Set(sockets.map(({ port }) => port));
-}
+export const listeningPorts = (): Promise<ListeningPorts> => listeningSockets().then(portsOf);
+
+export const portsOf = (sockets: readonly ListeningSocket[] | undefined): ListeningPorts =>
+  sockets && new Set(sockets.map(({ port }) => port));
 
 export interface ListeningSocket {
   /** Such as `UDP/7000`. */
   readonly port: string;
+  /** In the table's hexadecimal form. */
+  readonly address: string;
   readonly inode: string;
   readonly isLoopback: boolean;
 }
@@ -23,7 +26,7 @@ export interface ListeningSocket {
 /** `undefined` on a system without /proc/net. */
 export async function listeningSockets(): Promise<readonly ListeningSocket[] | undefined> {
   const sockets: ListeningSocket[] = [];
-  for (const table of ["tcp", "udp", "tcp6", "udp6"]) {
+  for (const table of SOCKET_TABLES) {
     const text = await readFile(`/proc/net/${table}`, "latin1").catch(() => "");
     if (!text && !table.endsWith("6")) return undefined;
     sockets.push(...socketsIn(table, text));
@@ -37,7 +40,7 @@ export function socketsIn(table: string, text: string): ListeningSocket[] {
   return [...text.matchAll(/^ *\d+: (\w+):(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)].flatMap(
     ([, address = "", port = "", state, inode = ""]) =>
       protocol === "UDP" || state === TCP_LISTEN
-        ? { port: `${protocol}/${Number.parseInt(port, 16)}`, inode, isLoopback: LOOPBACK.test(address) }
+        ? { port: `${protocol}/${Number.parseInt(port, 16)}`, address, inode, isLoopback: LOOPBACK.test(address) }
         : [],
   );
 }

@@ -10,13 +10,16 @@ export interface ProcessFamily {
   readonly adopter?: number;
 }
 
+/** It has no `pid` until the game has started. */
+export type PartialFamily = Partial<ProcessFamily> & Pick<ProcessFamily, "variable">;
+
 /** `Unknown` if a process of the game may not be inspected, as after it has changed its user. */
 export type SocketOwner = "Game" | "Other" | "Unknown";
 
 /** `Game` if the game holds any of the sockets. */
-export async function socketOwner(inodes: readonly string[], family: ProcessFamily): Promise<SocketOwner> {
+export async function socketOwner(inodes: readonly string[], family: PartialFamily): Promise<SocketOwner> {
   // The usual case needs no scan of all processes.
-  if (await holdsAny(family.pid, inodes)) return "Game";
+  if (family.pid && (await holdsAny(family.pid, inodes))) return "Game";
   let owner: SocketOwner = "Other";
   for (const pid of await membersOf(family)) {
     const holds = await holdsAny(pid, inodes);
@@ -38,10 +41,10 @@ export async function holdsAny(pid: number, inodes: readonly string[]): Promise<
   return isDenied ? undefined : false;
 }
 
-export async function membersOf({ pid: game, variable, adopter }: ProcessFamily): Promise<ReadonlySet<number>> {
+export async function membersOf({ pid: game, variable, adopter }: PartialFamily): Promise<ReadonlySet<number>> {
   const read = (pid: number, file: string): Promise<string> =>
     readFile(`/proc/${pid}/${file}`, "latin1").catch(() => "");
-  const members = new Set([game]);
+  const members = new Set(game ? [game] : []);
   const children = new Map<number, number[]>();
   for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
     const stat = await read(pid, "stat");

@@ -119,6 +119,11 @@ export const STOP_WARNINGS = {
 /** The reasons of a GameServer's Warning events about a game that can spoil its match. */
 export const LATE_INITIAL_VALUE = "LateInitialValue";
 export const GAME_EXITED = "GameExited";
+export const PORT_TAKEN = "PortTaken";
+
+/** The message of a `PortTaken` event. `port` is like `UDP/7000`. */
+export const takenPortWarning = (port: string): string =>
+  `Another program had ${port.replace("/", " port ")} when the game started, so players may reach that program. Unless it forwards them to the game, stop it or give the game other ports, and then replace this server.`;
 
 /** The message of an `SDKChangeDropped` event. The CLI finds the event by this text, which earlier SDK servers use too. */
 export const REPEATED_READY = "Ready() does not end a launched game's match. To end it, call Shutdown() or exit.";

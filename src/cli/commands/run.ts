@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -223,12 +224,12 @@ async function run(
   const containers = await session.agent.containers();
   const rows = servers.map((server) => {
     const { metadata, status } = server;
-    const addresses = (status?.ports ?? []).map(({ port }) => `${status?.address}:${port}`);
+    const addresses = (status?.ports ?? []).map(({ port }) => joinHostPort(status?.address, port));
     return [metadata.name ?? "", addresses.join(","), String(pidOf(server, containers) ?? "")];
   });
   session.terminal.out(textTable(["NAME", "ADDRESS", "PROCESS"], rows));
-  const problem = await checkAddresses({ servers, containers, isCurrent, signal }, options);
-  if (problem) terminal.err(problem);
+  for (const problem of await checkAddresses({ servers, containers, isCurrent, signal }, options))
+    terminal.err(problem);
   if (latest) await printGameWarnings(terminal, client, latest);
   if (options.parameter)
     terminal.err(

@@ -8,7 +8,7 @@ import { parseQuantity } from "#api/meta/quantity.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { TransportError } from "#kube/transport/transport.ts";
-import { type AgentIdentity, type AgentPort, isSilent } from "#local/agent.ts";
+import { type AgentContainer, type AgentIdentity, type AgentPort, isSilent } from "#local/agent.ts";
 import { type ClusterWarning, clusterWarnings } from "#local/manifest-support/cluster-warnings.ts";
 import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
@@ -55,9 +55,9 @@ async function status(session: Session, output: OutputFormat): Promise<void> {
 
 /** Reports game servers that outlived the cluster, after `--keep-servers` or a crash. */
 async function reportRemainingServers({ agent, terminal, dataDir, commandPrefix }: Session): Promise<void> {
-  const { agent: running, hangs } = await asked(agent);
+  const { agent: running, hangs, containers } = await asked(agent);
   // An agent that started while the control plane was down has not loaded its games yet.
-  const known = running ? (await agent.containers()).flatMap(({ pid }) => pid ?? []) : [];
+  const known = containers.flatMap(({ pid }) => pid ?? []);
   const pids = known.length > 0 ? known : await orphanedGames(dataDir);
   if (hangs) terminal.err(`The node agent is not responding; it manages ${games(pids)}.`);
   else if (running) terminal.err(`The node agent is still running (process ${running.pid}) with ${games(pids)}.`);
@@ -75,12 +75,13 @@ async function reportRemainingServers({ agent, terminal, dataDir, commandPrefix 
 /** Queries the node agent, which may be absent or unresponsive. */
 async function asked(
   agent: AgentPort,
-): Promise<{ readonly agent: AgentIdentity | undefined; readonly hangs: boolean }> {
+): Promise<{ readonly agent: AgentIdentity | undefined; readonly hangs: boolean; readonly containers: readonly AgentContainer[] }> {
   try {
-    return { agent: await agent.identity(), hangs: false };
+    const identity = await agent.identity();
+    return { agent: identity, hangs: false, containers: identity ? await agent.containers().catch(() => []) : [] };
   } catch (error) {
     if (!isSilent(error)) throw error;
-    return { agent: undefined, hangs: true };
+    return { agent: undefined, hangs: true, containers: [] };
   }
 }
 
@@ -108,8 +109,8 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       return [];
     }
   };
-  const [{ agent, hangs }, nodes, fleets, servers, details, records] = await Promise.all([
-    kubernetes ? { agent: undefined, hangs: false } : asked(session.agent),
+  const [{ agent, hangs, containers }, nodes, fleets, servers, details, records] = await Promise.all([
+    kubernetes ? { agent: undefined, hangs: false, containers: [] } : asked(session.agent),
     itemsOf(NODES),
     itemsOf(FLEETS),
     itemsOf(GAMESERVERS),
@@ -162,7 +163,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     ...(avoided.length > 0 && { avoidedGameServers: avoided }),
     ...(abandoned.length > 0 && { abandonedGameServers: abandoned }),
     warnings: [
-      ...(kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers })),
+      ...(kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers, containers })),
       ...autoscalerWarnings(details.autoscalers, fleets),
     ],
   };

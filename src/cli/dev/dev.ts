@@ -1,3 +1,4 @@
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerPort, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { escapeDollars, expandVariables } from "#api/core/variables.ts";
@@ -7,12 +8,14 @@ import { announceDev } from "#local/development/dev-presence.ts";
 import { developmentServer, portVariables } from "#local/development/development-server.ts";
 import { removeServer, ServerLifecycle } from "#local/development/server-lifecycle.ts";
 import type { Installation } from "#local/installation.ts";
+import { addressCheck, BIND_GRACE_MS } from "#local/manifest-support/listening-ports.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { ProgramEnded } from "#operations/errors.ts";
 import { loadImages } from "#operations/images.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { type ParameterValues, programName } from "../game-options.ts";
 import type { Session } from "../session.ts";
@@ -135,12 +138,13 @@ async function runServer(setting: Setting): Promise<number> {
   try {
     await sdk.serve(namespace, name, interrupted);
     const { address, ports } = server.status ?? {};
-    const places = (ports ?? []).map(({ name, port }) => `${name} ${address}:${port}`).join(", ");
+    const places = (ports ?? []).map(({ name, port }) => `${name} ${joinHostPort(address, port)}`).join(", ");
     const awaited = readyOn.length > 0 ? "listen" : "call Ready";
     report(`at ${places}; waiting for your game to ${awaited}${command ? "" : ". Ctrl-C removes it"}`);
     reportForGame(lifecycle, readyOn, parameters, sdk.ports.http, report).catch(
       (error: unknown) => lifecycle.closed.aborted || report(messageOf(error)),
     );
+    warnOfAddresses(lifecycle, report).catch(() => {});
     if (!command) {
       await Promise.race([lifecycle.gone, aborted(interrupted), gameEnd(manifest, lifecycle, sdk, report)]);
       return 0;
@@ -162,6 +166,13 @@ async function runServer(setting: Setting): Promise<number> {
     lifecycle.close();
     await Promise.all([remove(client, server, report), sdk.stop()]);
   }
+}
+
+/** Rejects if the server ends first. */
+async function warnOfAddresses(lifecycle: ServerLifecycle, report: (text: string) => void): Promise<void> {
+  await lifecycle.up;
+  await clock.sleep(BIND_GRACE_MS, lifecycle.closed);
+  for (const warning of addressCheck(await listeningSockets())(lifecycle.server)) report(warning);
 }
 
 /** Resolves when a game that the user started has exited without calling Shutdown. */

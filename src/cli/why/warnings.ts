@@ -2,7 +2,7 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
-import { GAME_EXITED, LATE_INITIAL_VALUE, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
+import { GAME_EXITED, LATE_INITIAL_VALUE, PORT_TAKEN, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
 import { generatedName } from "#api/meta/names.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
@@ -14,7 +14,7 @@ import { oneLine } from "../output.ts";
 export interface Warnings {
   /** About recent stops that may have lost a save. */
   readonly stopWarnings?: readonly string[] | undefined;
-  /** About recent SDK calls and exits that can spoil a match. */
+  /** About recent SDK calls, exits and taken ports that can spoil a match. */
   readonly gameWarnings?: readonly string[] | undefined;
 }
 
@@ -24,6 +24,7 @@ const GAME_WARNINGS: readonly ((event: Event) => boolean)[] = [
   ({ reason }) => reason === LATE_INITIAL_VALUE,
   ({ message }) => message === REPEATED_READY,
   ({ reason }) => reason === GAME_EXITED,
+  ({ reason }) => reason === PORT_TAKEN,
 ];
 
 export const isGameWarning = (event: Event): boolean => GAME_WARNINGS.some((isWanted) => isWanted(event));

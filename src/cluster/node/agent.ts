@@ -321,9 +321,9 @@ function describeContainers(workers: PodWorkers, folder: StateFolder): readonly 
       const logFile = logFileOf(folder.runFile(uid, container, restartCount));
       const pid = worker.pidOf(container);
       const idle = (state.kind !== "ended" && awaitsLaunch(worker.pod, container) && !existsSync(logFile)) || undefined;
-      return [
-        { namespace, pod, container, state: state.kind, restartCount, pid, idle, logFile, killAt: killTimeOf(state) },
-      ];
+      const takenPorts = worker.takenPortsOf(container);
+      const details = { pid, idle, logFile, killAt: killTimeOf(state), ...(takenPorts.length > 0 && { takenPorts }) };
+      return [{ namespace, pod, container, state: state.kind, restartCount, ...details }];
     });
   });
 }

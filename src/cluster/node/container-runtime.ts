@@ -47,6 +47,8 @@ export interface LiveContainer {
   readonly exec?: ExecCommand;
   /** The PID of the container's main process, if it has one. */
   pid?(): number | undefined;
+  /** The ports, such as `UDP/7000`, that another program had when the process started. */
+  takenPorts?(): readonly string[] | undefined;
   readonly launch?: LaunchSettings | undefined;
   /** Resolves when a process of the pod listens on the port. Rejects if this machine cannot tell. */
   waitForPort?(condition: Omit<PortCondition, "family">): Promise<{ readonly isLoopback: boolean } | undefined>;

@@ -28,6 +28,16 @@ describe("PortAllocator", () => {
     expect(Math.max(...given.map(Number))).toBe(7009);
   });
 
+  test.each([0, 0.3, 0.6, 0.9])("assigns ports with a listener last, and shares none before them (%d)", (random) => {
+    const listeners = new Set(["UDP/7000", "TCP/7002"]);
+    const options = { namedRanges: true, random: () => random, listeners: () => listeners };
+    const ports = new PortAllocator(portRanges({ min: 7000, max: 7002 }), options);
+    const passthrough: GameServerPort = { name: "play", portPolicy: "Passthrough", protocol: "UDP" };
+    const given = [passthrough, dynamic, dynamic].map((port, at) => ports.allocate(server(`u${at}`, [port])));
+    expect(given.flatMap(({ gameServer }) => hostPorts(gameServer))).toEqual([7001, 7002, 7000]);
+    expect(given.some(({ waitsForNode }) => waitsForNode)).toBe(false);
+  });
+
   test("still allocates when no port is free, and reports that the server waits for a node", () => {
     const ports = allocator(7000, 7001);
     ports.setNodes(1);

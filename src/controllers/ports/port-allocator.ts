@@ -4,9 +4,10 @@ import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
 import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Node } from "#api/core/node.ts";
+import { protocolsOf } from "#api/core/supervision.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { PortPool } from "./port-pool.ts";
+import { PortPool, type PortTest } from "./port-pool.ts";
 import { DEFAULT_RANGE, type PortRange } from "./port-range.ts";
 
 export interface Allocation {
@@ -34,6 +35,8 @@ export interface PortAllocatorOptions {
   readonly namedRanges: boolean;
   /** A product that assigns host ports itself gets placeholders, which are not tracked. Default `generic`. */
   readonly product?: CloudProduct;
+  /** On a single machine, returns the ports that have a listener, such as `UDP/7000`. They are assigned last. */
+  readonly listeners?: (() => Pick<ReadonlySet<string>, "has">) | undefined;
   /** From 0 to 1. Default `Math.random`. */
   readonly random?: () => number;
 }
@@ -51,6 +54,7 @@ export class PortAllocator {
   readonly #pools: ReadonlyMap<string, PortPool>;
   readonly #namedRanges: boolean;
   readonly #product: CloudProduct;
+  readonly #listeners: PortAllocatorOptions["listeners"];
   /** By UID, or by key for a reservation: each number and the pool it came from. */
   readonly #held = new Map<string, ReadonlyMap<number, PortPool>>();
   /** The group of each reservation, by the key of its server. */
@@ -63,6 +67,7 @@ export class PortAllocator {
     this.#pools = new Map([...ranges].map(([name, range]) => [name, new PortPool(range, random)]));
     this.#namedRanges = namedRanges;
     this.#product = product;
+    this.#listeners = options.listeners;
   }
 
   /** Keeps the allocator in sync with these informers. Call once, before starting them. */
@@ -196,7 +201,7 @@ export class PortAllocator {
     const picked = [...wanted].map(([pool, count]) => {
       const own = before.entries().filter(([, from]) => from === pool);
       const kept = [...own.take(count).map(([number]) => number)];
-      const numbers = [...kept, ...pool.take(count - kept.length, taken)];
+      const numbers = [...kept, ...pool.take(count - kept.length, taken, this.#preferences(spec))];
       for (const number of numbers) {
         taken.add(number);
         held.set(number, pool);
@@ -212,6 +217,16 @@ export class PortAllocator {
     const { min, max } = short.pool.range;
     throw new PortsExhausted(
       `port range ${this.#nameOf(short.pool)} has ${max - min + 1} ports, too few for GameServer ${name}`,
+    );
+  }
+
+  /** Many games also open the protocol that they do not declare, so a port is best if it is free for both. */
+  #preferences({ ports }: GameServer["spec"]): readonly PortTest[] {
+    const listeners = this.#listeners?.();
+    if (!listeners) return [];
+    const declared = (ports ?? []).filter(needsHostPort).flatMap(({ protocol = "UDP" }) => protocolsOf(protocol));
+    return [["TCP", "UDP"], declared].map(
+      (protocols) => (port) => !protocols.some((protocol) => listeners.has(`${protocol}/${port}`)),
     );
   }
 

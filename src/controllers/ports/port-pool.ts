@@ -1,5 +1,7 @@
 import type { PortRange } from "./port-range.ts";
 
+export type PortTest = (port: number) => boolean;
+
 /**
  * The ports of one range, with use counts. The least used are allocated first: while there are enough ports, any node
  * can run any server. After that, each port is shared by as few servers as possible, since each needs a different node.
@@ -36,21 +38,23 @@ export class PortPool {
 
   /**
    * Takes the `count` least used ports that are not in `except`, or fewer if the range runs out, in O(count + size of
-   * `except`). Within a bucket, ports are taken consecutively from a random index.
+   * `except`). Within a bucket, ports are taken consecutively from a random index: first those that pass the first of
+   * `preferences`, then the second, and then any. Each port that a preference rejects costs one more step.
    */
-  take(count: number, except: ReadonlySet<number>): readonly number[] {
-    const taken: number[] = [];
-    for (let level = this.#lowest; level < this.#buckets.length && taken.length < count; level++) {
+  take(count: number, except: ReadonlySet<number>, preferences: readonly PortTest[] = []): readonly number[] {
+    const taken = new Set<number>();
+    for (let level = this.#lowest; level < this.#buckets.length && taken.size < count; level++) {
       const bucket = this.#buckets[level] ?? [];
       const start = Math.floor(this.#random() * bucket.length);
-      for (let step = 0; step < bucket.length && taken.length < count; step++) {
-        const port = this.range.min + (bucket[(start + step) % bucket.length] ?? 0);
-        if (!except.has(port)) taken.push(port);
-      }
+      for (const accepts of [...preferences, () => true])
+        for (let step = 0; step < bucket.length && taken.size < count; step++) {
+          const port = this.range.min + (bucket[(start + step) % bucket.length] ?? 0);
+          if (!except.has(port) && accepts(port)) taken.add(port);
+        }
     }
     // Done last, because holding a port moves it to the next bucket.
     for (const port of taken) this.hold(port);
-    return taken;
+    return [...taken];
   }
 
   /** Increments the use count of `port`, which must be in the range. */

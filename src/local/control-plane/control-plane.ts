@@ -28,6 +28,7 @@ import { ConfigError } from "#runtime/config.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { cacheMetrics, clientMetrics, droppedEventsMetric, workQueueMetrics } from "#runtime/prometheus.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
+import { SocketTable } from "#runtime/socket-table.ts";
 import { localWarningsAdmission } from "../manifest-support/admission.ts";
 import { createServerWarnings } from "../manifest-support/server-events.ts";
 import type { ControlPlaneMessage } from "../supervisor/control-plane-message.ts";
@@ -69,12 +70,14 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 1000 });
   const client = createClient(measuredTransport(transport, clientMetrics(registry), clock));
   eventBudgetOf(client, clock).onDropped = droppedEventsMetric(registry);
+  const sockets = new SocketTable(clock);
   const controllers = wireControllers({
     client,
     gates,
     ranges: portRanges({ min: config.minPort, max: config.maxPort }),
     // Named in error messages: the flag of `stadion start`.
     portSetting: "--game-ports",
+    listeners: () => sockets.recent(),
     keepsFiles: true,
     addressIsSetting: true,
     resolveService: localServiceResolver(client),

@@ -6,12 +6,13 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { INERT_KINDS } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import { EVENTS } from "#api/core/resources.ts";
-import { GAME_EXITED } from "#api/core/supervision.ts";
+import { GAME_EXITED, takenPortWarning } from "#api/core/supervision.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
-import { listeningPorts } from "#runtime/listening-ports.ts";
-import { portWarnings } from "./listening-ports.ts";
+import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
+import type { AgentContainer } from "../agent.ts";
+import { addressCheck, portWarnings } from "./listening-ports.ts";
 import { inertKindWarning, serverWarnings, thisMachine } from "./warnings.ts";
 
 export type ClusterWarning = {
@@ -24,6 +25,7 @@ interface ClusterObjects {
   readonly nodes: readonly Node[];
   readonly fleets: readonly Fleet[];
   readonly servers: readonly GameServer[];
+  readonly containers: readonly AgentContainer[];
 }
 
 /** Problems that only the node agent can see. */
@@ -32,14 +34,15 @@ const AGENT_REASONS = ["PathNotFound", "SdkPortUnavailable", "FailedPostStartHoo
 /** A warning about the servers of a Fleet is listed once, under the Fleet. */
 export async function clusterWarnings(
   client: Pick<Reader, "list">,
-  { nodes, fleets, servers }: ClusterObjects,
+  { nodes, fleets, servers, containers }: ClusterObjects,
 ): Promise<readonly ClusterWarning[]> {
   const machine = thisMachine(nodes);
-  const [listening, events, inert] = await Promise.all([
-    listeningPorts(),
+  const [sockets, events, inert] = await Promise.all([
+    listeningSockets(),
     unlessNotFound(client.list(EVENTS, { fieldSelector: "type=Warning" })),
     Promise.all(INERT_KINDS.map(async (type) => ({ type, list: await unlessNotFound(client.list(type)) }))),
   ]);
+  const [listening, addressWarnings] = [portsOf(sockets), addressCheck(sockets)];
   const fromAgent = events?.items.filter(({ reason = "" }) => AGENT_REASONS.includes(reason)) ?? [];
   const eventsByUid = Map.groupBy(fromAgent, ({ involvedObject }) => involvedObject.uid);
   const exits = new Map(
@@ -59,8 +62,14 @@ export async function clusterWarnings(
       ...(fleet ? [] : serverWarnings(server.spec, Boolean(controllerOf(server)), machine)),
       // A game that has exited is not using the wrong port.
       ...portWarnings(server, listening).map((warning) => exits.get(uid) ?? warning),
+      ...addressWarnings(server),
       ...(eventsByUid.get(uid) ?? []).map(({ message = "" }) => message),
     ]);
+  }
+  const names = new Set(servers.map(objectKey));
+  for (const { namespace, pod, takenPorts = [] } of containers) {
+    const key = `${namespace}/${pod}`;
+    add(`${names.has(key) ? "GameServer" : "Pod"} ${key}`, takenPorts.map(takenPortWarning));
   }
   for (const { type, list } of inert) {
     for (const item of list?.items ?? [])

@@ -1,10 +1,11 @@
-/** Finds advertised ports that nothing listens on. */
+/** Finds advertised ports that nothing listens on, or only at an address that players cannot reach. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { isLaunching } from "#rules/gameserver/launch.ts";
-import type { ListeningPorts } from "#runtime/listening-ports.ts";
+import type { ListeningPorts, ListeningSocket } from "#runtime/listening-ports.ts";
+import { machineAddresses, PROXIED_ADDRESS, reaches, tableAddress } from "./listening-address.ts";
 
 /** Some games call Ready just before they bind their port. */
 export const BIND_GRACE_MS = 2000;
@@ -15,7 +16,7 @@ export const acceptsPlayers = (server: GameServer): boolean =>
   ["Ready", "Reserved", "Allocated"].includes(server.status?.state ?? "") &&
   !isLaunching(server);
 
-export interface ClosedPort {
+export interface AdvertisedPort {
   readonly name: string;
   readonly port: number;
   readonly protocol: string;
@@ -23,17 +24,18 @@ export interface ClosedPort {
   readonly variable: string;
 }
 
+const advertisedPorts = ({ spec }: GameServer): readonly AdvertisedPort[] =>
+  (spec.ports ?? []).map(({ name = "", portPolicy, hostPort = 0, containerPort = 0, protocol = "UDP" }, position) => ({
+    name,
+    port: portPolicy === "None" ? containerPort : hostPort,
+    protocol,
+    variable: position > 0 && name ? portVariable(name) : "PORT",
+  }));
+
 /** One listener is enough for a port with both protocols, because WebRTC games open UDP only for their first player. */
-export function closedPorts(server: GameServer, listening: ListeningPorts): readonly ClosedPort[] {
+export function closedPorts(server: GameServer, listening: ListeningPorts): readonly AdvertisedPort[] {
   if (!listening || !acceptsPlayers(server) || isDevelopment(server)) return [];
-  const ports = (server.spec.ports ?? []).map(
-    ({ name = "", portPolicy, hostPort = 0, containerPort = 0, protocol = "UDP" }, position) => ({
-      name,
-      port: portPolicy === "None" ? containerPort : hostPort,
-      protocol,
-      variable: position > 0 && name ? portVariable(name) : "PORT",
-    }),
-  );
+  const ports = advertisedPorts(server);
   const open = ports.filter(({ port, protocol }) =>
     protocolsOf(protocol).some((each) => listening.has(`${each}/${port}`)),
   );
@@ -49,3 +51,24 @@ export const portWarnings = (server: GameServer, listening: ListeningPorts): rea
       : `The local cluster does not forward to containerPort: make the game listen on $(${variable}), and do not set that variable yourself.`;
     return `Nothing listens on the advertised ${protocol} port${name && ` "${name}"`}. ${advice}`;
   });
+
+/** Returns the warnings about a server's listening addresses. They leave out the port number too. */
+export function addressCheck(sockets: readonly ListeningSocket[] = []): (server: GameServer) => readonly string[] {
+  const byPort = Map.groupBy(sockets, ({ port }) => port);
+  let own: readonly string[] | undefined;
+  const ownAddresses = (): readonly string[] => (own ??= machineAddresses());
+  const check = (advertised: string, protocol: string, { name, port }: AdvertisedPort): string[] => {
+    const addresses = [...new Set(byPort.get(`${protocol}/${port}`)?.map(({ address }) => tableAddress(address)))];
+    if (addresses.length === 0 || addresses.some((each) => reaches(advertised, each, ownAddresses))) return [];
+    return [
+      `Players are sent to ${advertised}, but the ${protocol} port${name && ` "${name}"`} listens only on ${addresses.join(" and ")}. Make the game listen on ${advertised.includes(":") ? "[::]" : "0.0.0.0"}, or on ${PROXIED_ADDRESS} if a proxy on this machine forwards its players.`,
+    ];
+  };
+  return (server) => {
+    const advertised = server.status?.address;
+    if (!advertised || !acceptsPlayers(server)) return [];
+    return advertisedPorts(server).flatMap((port) =>
+      protocolsOf(port.protocol).flatMap((protocol) => check(advertised, protocol, port)),
+    );
+  };
+}

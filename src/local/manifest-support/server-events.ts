@@ -6,9 +6,9 @@ import { controllerOf, objectKey } from "#api/meta/object.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { listeningPorts } from "#runtime/listening-ports.ts";
+import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { acceptsPlayers, BIND_GRACE_MS, portWarnings } from "./listening-ports.ts";
+import { acceptsPlayers, addressCheck, BIND_GRACE_MS, portWarnings } from "./listening-ports.ts";
 import { serverWarnings, thisMachine } from "./warnings.ts";
 
 export interface ServerEventsOptions {
@@ -26,14 +26,16 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
   /** When each server's next check is due, by key. */
   const specChecks = new Map<string, number>();
   const portChecks = new Map<string, number>();
-  /** A closed port is checked twice, because the game may be about to open it, or may just have exited. */
-  const secondChecks = new Set<string>();
+  /** A closed port is checked twice, because the game may be about to open it, or may just have exited. The value is the first result. */
+  const secondChecks = new Map<string, readonly string[]>();
 
   const observe = (server: GameServer): void => {
     const key = objectKey(server);
     if (isDevelopment(server)) return;
     if (!specChecks.has(key)) specChecks.set(key, 0);
-    if (!portChecks.has(key) && acceptsPlayers(server)) portChecks.set(key, 0);
+    // A reused server's next run is checked anew.
+    if (!acceptsPlayers(server)) for (const checks of [portChecks, secondChecks]) checks.delete(key);
+    else if (!portChecks.has(key)) portChecks.set(key, 0);
   };
   const forget = (server: GameServer): void => {
     for (const checks of [specChecks, portChecks, secondChecks]) checks.delete(objectKey(server));
@@ -54,12 +56,17 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
     for (const server of takeDue(specChecks))
       record(server, "NotSupported", serverWarnings(server.spec, Boolean(controllerOf(server)), machine));
     const ready = takeDue(portChecks);
-    const listening = ready.length > 0 ? await listeningPorts() : undefined;
+    if (ready.length === 0) return;
+    const sockets = await listeningSockets();
+    const [listening, addressWarnings] = [portsOf(sockets), addressCheck(sockets)];
     for (const server of ready) {
-      const [key, warnings] = [objectKey(server), portWarnings(server, listening)];
-      if (secondChecks.delete(key)) record(server, "PortNotListening", warnings);
-      else if (warnings.length > 0 && portChecks.has(key)) {
-        secondChecks.add(key);
+      const [key, closed, unreachable] = [objectKey(server), portWarnings(server, listening), addressWarnings(server)];
+      const closedBefore = secondChecks.get(key);
+      if (secondChecks.delete(key)) {
+        if (closedBefore?.length) record(server, "PortNotListening", closed);
+        record(server, "PortNotReachable", unreachable);
+      } else if (closed.length + unreachable.length > 0 && portChecks.has(key)) {
+        secondChecks.set(key, closed);
         portChecks.set(key, clock.monotonic() + BIND_GRACE_MS);
       }
     }

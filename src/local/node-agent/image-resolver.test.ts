@@ -15,7 +15,7 @@ const mapOf = (map: ImageMap) => ({
   data: imageMapData(map),
 });
 
-async function open(map: ImageMap, isPublic = false) {
+async function open(map: ImageMap, nodeAddress?: string) {
   const server = await startTestServer();
   const client = createClient(inProcessTransport(server.handler, { username: "a", groups: ["system:masters"] }));
   await client.create(CONFIG_MAPS, mapOf(map));
@@ -24,7 +24,7 @@ async function open(map: ImageMap, isPublic = false) {
     client,
     simpleGameServer: "/stadion/server.ts",
     wrapper: "/stadion/dist/wrap.mjs",
-    isPublic,
+    nodeAddress,
     clock,
     log,
   });
@@ -86,10 +86,12 @@ test("the simple game server is built in, under each of its names and tags, unle
 });
 
 test.each([
-  [false, undefined],
-  [true, { LISTEN_ADDRESS: "0.0.0.0" }],
-])("with isPublic %s, the simple game server gets the environment %j", async (isPublic, env) => {
-  const { images } = await open({}, isPublic);
+  [undefined, undefined],
+  ["192.0.2.7", { LISTEN_ADDRESS: "0.0.0.0" }],
+  ["play.example.com", { LISTEN_ADDRESS: "0.0.0.0" }],
+  ["2001:db8::7", { LISTEN_ADDRESS: "::" }],
+])("with the node address %s, the simple game server gets the environment %j", async (nodeAddress, env) => {
+  const { images } = await open({}, nodeAddress);
   expect((await images.resolve("gcr.io/agones-images/simple-game-server"))?.env).toEqual(env);
 });
 

@@ -30,12 +30,12 @@ export function clusterImages(options: {
   simpleGameServer: string;
   /** Entry file of the wrapper. */
   wrapper: string;
-  /** If true, the simple game server listens on all interfaces instead of loopback. */
-  isPublic: boolean;
+  /** If set, the simple game server listens on all interfaces instead of loopback. */
+  nodeAddress: string | undefined;
   clock: Clock;
   log: Logger;
 }): ImageResolver & { readonly runnable: Required<Runnable> } {
-  const { client, dataDir, simpleGameServer, wrapper, isPublic, clock, log } = options;
+  const { client, dataDir, simpleGameServer, wrapper, nodeAddress, clock, log } = options;
   const listeners = new Set<() => void>();
   let map: ImageMap = {};
   const informer = createInformer(client, CONFIG_MAPS, {
@@ -55,7 +55,7 @@ export function clusterImages(options: {
   });
   const builtIn: ImageCommand = {
     command: [process.execPath, simpleGameServer],
-    ...(isPublic && { env: { LISTEN_ADDRESS: "0.0.0.0" } }),
+    ...(nodeAddress && { env: { LISTEN_ADDRESS: nodeAddress.includes(":") ? "::" : "0.0.0.0" } }),
   };
   const resolve = (image: string): ImageCommand | undefined => {
     const mapped = mappedCommand(map, image);

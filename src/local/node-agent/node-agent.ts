@@ -97,7 +97,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     dataDir,
     simpleGameServer: installation.simpleGameServer,
     wrapper: installation.wrapper,
-    isPublic: Boolean(config.nodeAddress),
+    nodeAddress: config.nodeAddress,
     clock,
     log,
   });

@@ -21,6 +21,10 @@ export class AddressError extends Error {
 export const isIpAddress = (text: string): boolean =>
   text.includes(":") ? isIPv6(text) && !text.includes("%") : isIPv4(text);
 
+/** An IPv6 address gets brackets. */
+export const joinHostPort = (host: string | undefined, port: number): string =>
+  `${host?.includes(":") ? `[${host}]` : host}:${port}`;
+
 /** External before internal, and DNS names before IP addresses. A node's `Hostname` is never used. */
 const preference: readonly NodeAddressType[] = ["ExternalDNS", "ExternalIP", "InternalDNS", "InternalIP"];
 

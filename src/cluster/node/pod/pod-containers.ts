@@ -98,6 +98,10 @@ export class PodContainers {
     return this.#live.get(name)?.pid?.();
   }
 
+  takenPortsOf(name: string): readonly string[] {
+    return this.#live.get(name)?.takenPorts?.() ?? [];
+  }
+
   runtimeOf(name: string): ContainerRuntime {
     return this.#options.handlers.get(name) ?? this.#options.runtime;
   }

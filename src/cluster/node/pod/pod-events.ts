@@ -1,6 +1,7 @@
 /** The Events that a node records about its Pods, with the kubelet's reasons where it has one. */
 import type { EventType } from "#api/core/event.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { PORT_TAKEN } from "#api/core/supervision.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 
@@ -20,6 +21,8 @@ export interface PodEvents {
   readonly missingPath: Write;
   /** The port that makes a game ready is taken, or cannot be checked. */
   readonly notListening: Write;
+  /** Another program had a port of a container when its process started. */
+  readonly portTaken: Write;
   /** A game got its stop signal here, but would not on Kubernetes. */
   readonly signalNotPassedOn: Write;
   /** Keys under `envFrom` are not valid variable names. */
@@ -45,6 +48,7 @@ export function createPodEvents(recorder: EventRecorder): PodEvents {
     hookFailed: { postStart: warnOwner("FailedPostStartHook"), preStop: warnOwner("FailedPreStopHook") },
     missingPath: warnOwner("PathNotFound"),
     notListening: warnOwner("PortNotListening"),
+    portTaken: warnOwner(PORT_TAKEN),
     signalNotPassedOn: warnOwner("SignalNotPassedOn"),
     skippedVariables: warnOwner("InvalidEnvironmentVariableNames"),
   };

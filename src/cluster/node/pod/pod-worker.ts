@@ -81,6 +81,10 @@ export class PodWorker {
     return this.#containers.pidOf(container);
   }
 
+  takenPortsOf(container: string): readonly string[] {
+    return this.#containers.takenPortsOf(container);
+  }
+
   /** Receives the pod's latest version from the API, or `undefined` if it was removed. */
   observe(pod: Pod | undefined): void {
     if (pod) this.#publisher.observe(pod);

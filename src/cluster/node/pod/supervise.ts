@@ -51,7 +51,14 @@ export function awaitLaunch(idle: IdleContainer, supervision: Supervision): Live
     if (request !== "kill") request = how;
     live?.[how]();
   };
-  return { ...idle, ended: run(), stop: halting("stop"), kill: halting("kill"), pid: () => live?.pid?.() };
+  return {
+    ...idle,
+    ended: run(),
+    stop: halting("stop"),
+    kill: halting("kill"),
+    pid: () => live?.pid?.(),
+    takenPorts: () => live?.takenPorts?.(),
+  };
 }
 
 /** The container counts as running until the handler has decided. One that the agent stops does not start again. */

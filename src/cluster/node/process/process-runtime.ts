@@ -1,9 +1,10 @@
 /** Runs containers as operating-system processes. */
-import { awaitsLaunch, isSupervised, type Launch } from "#api/core/supervision.ts";
+import { awaitsLaunch, isSupervised, type Launch, takenPortWarning } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { listeningSockets, onlyOnLoopback } from "#runtime/listening-ports.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
+import { SocketTable } from "#runtime/socket-table.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
 import {
   type ContainerEnd,
@@ -18,6 +19,8 @@ import {
 import { ContainerConfigError } from "../environment/downward-api.ts";
 import { type ImageCommand, type ImageResolver, unmappedImage } from "../image-resolver.ts";
 import { logTail } from "../logs/container-log.ts";
+import { containersOf } from "../pod/decide-pod.ts";
+import type { PodEvents } from "../pod/pod-events.ts";
 import { BuildCopies } from "./build-copies.ts";
 import { containerExec, saveExecContext } from "./container-exec.ts";
 import { CommandError } from "./find-executable.ts";
@@ -32,9 +35,12 @@ import {
   SpawnError,
   type SpawnRequest,
 } from "./process-host.ts";
+import { addNote, readNotes } from "./run-files.ts";
+import { findTakenPorts, portsToOpen } from "./taken-ports.ts";
 
 export interface ProcessRuntimeOptions extends PrepareOptions {
   readonly images: ImageResolver;
+  readonly events: PrepareOptions["events"] & Pick<PodEvents, "portTaken">;
   readonly clock: Clock;
   /** Runs that `ProcessHost.recover` found; each is taken out when its container claims it. */
   readonly recovered: Map<string, HostProcess>;
@@ -52,9 +58,11 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ContainerR
 class ProcessRuntime implements ContainerRuntime {
   readonly #options: ProcessRuntimeOptions;
   readonly #copies = new BuildCopies();
+  readonly #sockets: SocketTable;
 
   constructor(options: ProcessRuntimeOptions) {
     this.#options = options;
+    this.#sockets = new SocketTable(options.clock);
   }
 
   async start(request: StartRequest): Promise<StartResult> {
@@ -86,18 +94,37 @@ class ProcessRuntime implements ContainerRuntime {
     await saveExecContext(container, spawn, isSupervised(pod, container.name));
     const id = idOf(uid, container.name, run);
     if (!awaitsLaunch(pod, container.name))
-      return { kind: "running", container: await this.#spawn(spawn, id), startedAt };
+      return { kind: "running", container: await this.#spawn(request, spawn, id), startedAt };
     checkParameters(spawn);
     const start = (order: Launch): Promise<LiveContainer | ContainerEnd> =>
       saveLaunch(spawn.runFile, order)
-        .then((launch) => this.#spawn(launched(spawn, order), id, launch))
+        .then((launch) => this.#spawn(request, launched(spawn, order), id, launch))
         .catch((error: Error) => this.#startError(error.message));
     return { kind: "running", container: { id, exec: containerExec(host, spawn.runFile), start }, startedAt };
   }
 
-  async #spawn(spawn: SpawnRequest, id: string, launch?: LaunchSettings): Promise<LiveContainer> {
-    const live = this.#live(await this.#options.host.spawn(spawn), id, launch, spawn.command[0]);
+  async #spawn(
+    request: StartRequest,
+    spawn: SpawnRequest,
+    id: string,
+    launch?: LaunchSettings,
+  ): Promise<LiveContainer> {
+    const takenPorts = await this.#warnOfTakenPorts(request, spawn);
+    const process = await this.#options.host.spawn(spawn);
+    if (takenPorts.length > 0) addNote(spawn.runFile, { takenPorts });
+    const live = { ...this.#live(process, id, launch, spawn.command[0]), takenPorts: () => takenPorts };
     return spawn.user ? withAccessHint(live, spawn.user.uid) : live;
+  }
+
+  /** The game starts nevertheless, because the other program may be its proxy. */
+  async #warnOfTakenPorts({ pod, container, run }: StartRequest, spawn: SpawnRequest): Promise<readonly string[]> {
+    const { handlers, events } = this.#options;
+    const isAlone = containersOf(pod).filter(({ name }) => !handlers.has(name)).length === 1;
+    const isFirstProcess = isAlone && run === 0 && !container.lifecycle?.postStart;
+    const others = isFirstProcess ? undefined : { variable: podVariable(spawn.runFile) };
+    const taken = await findTakenPorts(this.#sockets, portsToOpen(container, spawn.environment), others);
+    for (const port of taken) events.portTaken(pod, takenPortWarning(port));
+    return taken;
   }
 
   async recover(uid: string, container: string, run: number): Promise<RecoveredRun> {
@@ -135,6 +162,7 @@ class ProcessRuntime implements ContainerRuntime {
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),
       pid: () => process.mainProcess(),
+      takenPorts: () => readNotes(process.runFile).find((note) => note.takenPorts)?.takenPorts,
       waitForPort: async (condition) => {
         await waitForPort({ ...condition, family: familyOf(process) });
         const ports = onlyOnLoopback((await listeningSockets()) ?? []);
@@ -167,12 +195,15 @@ class ProcessRuntime implements ContainerRuntime {
 
 const idOf = (uid: string, container: string, run: number): string => `process://${uid}/${container}/${run}`;
 
-/** On Kubernetes, any container of the pod may open the port. The names of all their run files begin with the pod's UID. */
+/** The names of all run files of a pod begin with its UID. */
+const podVariable = (runFile: string): string => `${RUN_VARIABLE}=${runFile.replace(/[^@]*$/, "")}`;
+
+/** On Kubernetes, any container of the pod may open the port. */
 const familyOf = (process: HostProcess): ProcessFamily => ({
   get pid() {
     return process.mainProcess() ?? process.identity.pid;
   },
-  variable: `${RUN_VARIABLE}=${process.runFile.replace(/[^@]*$/, "")}`,
+  variable: podVariable(process.runFile),
 });
 
 /** Files below a private home folder are the usual reason why a game fails under `runAsUser`. */

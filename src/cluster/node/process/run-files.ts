@@ -28,6 +28,8 @@ export interface RunNote {
   readonly asked?: string;
   /** Of a command that has exited during a stop. */
   readonly exitCode?: number;
+  /** The ports, such as `UDP/7000`, that another program had when the run started. */
+  readonly takenPorts?: readonly string[];
 }
 
 export const addNote = (runFile: string, note: RunNote): void => append(notesFileOf(runFile), JSON.stringify(note));
