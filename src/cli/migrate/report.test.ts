@@ -32,6 +32,34 @@ test("a release that Flux manages gets a warning, even if its values cannot be r
   expect(await check({ deployments, secrets: [] })).toMatchObject({ result: "incomplete", found });
 });
 
+describe("an Argo CD Application", () => {
+  const application = (syncOptions: string[], kind = "Secret", namespace = SYSTEM) => ({
+    metadata: named("agones", "argocd"),
+    spec: { syncPolicy: { syncOptions }, ignoreDifferences: [{ kind, jsonPointers: ["/data"] }] },
+    status: { resources: [{ group: "apps", kind: "Deployment", namespace, name: "agones-controller" }] },
+  });
+  const risky = ["Replace=true", "RespectIgnoreDifferences=true"];
+
+  test("gets a warning for each option that erases certificates", async () => {
+    expect(await check({ applications: [application(risky)] })).toMatchObject({
+      result: "ready",
+      found: [
+        "certificates warning SyncReplaces Application argocd/agones",
+        "certificates warning SyncIgnoresDifferences Application argocd/agones",
+      ],
+    });
+  });
+
+  test.each([
+    ["has harmless options", [application(["ServerSideApply=true", "Replace=false"])]],
+    ["ignores only other kinds", [application(["RespectIgnoreDifferences=true"], "Deployment")]],
+    ["owns something else", [application(risky, "Secret", "staging")]],
+    ["may not be read", statusError("Forbidden", "no")],
+  ])("changes nothing if it %s", async (_, applications) => {
+    expect(await check({ applications })).toEqual(await check());
+  });
+});
+
 test("a fleet of one gets no warning without safeguards", async () => {
   const annotations = { "stadion.dev/safeguards": "false" };
   const fleets = [named("on"), named("off", "default", { annotations })].map((metadata) => ({

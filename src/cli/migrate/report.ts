@@ -1,6 +1,7 @@
 /** Runs the checks on a snapshot, and formats the result for people. */
 import { explainError } from "#runtime/explain-error.ts";
 import { oneLine } from "../output.ts";
+import { checkSyncOptions } from "./check-argo-cd.ts";
 import { checkCertificates } from "./check-certificates.ts";
 import {
   checkAutoscalers,
@@ -23,13 +24,18 @@ type Check = readonly [
 
 export const MAX_PRINTED_FINDINGS = 20;
 
+function* checkTrust(snapshot: Snapshot, now: number): Generator<Finding> {
+  yield* checkCertificates(snapshot, now);
+  yield* checkSyncOptions(snapshot);
+}
+
 const checksOf = ({ policies, isPlanned }: Snapshot): readonly Check[] => [
   ["values", checkValues, ["values", "deployments"]],
   ["namespaces", checkNamespaces, isPlanned ? ["namespaces", "servers"] : []],
   ["images", checkImages, ["values", "deployments"]],
   ["resources", checkResources, ["values", "deployments", "servers"]],
   ["policies", checkPolicies, policies.length > 0 ? ["policies", "values", "deployments"] : ["policies"]],
-  ["certificates", checkCertificates, ["certificates", "values", "deployments"]],
+  ["certificates", checkTrust, ["certificates", "values", "deployments"]],
   ["windows", checkWindows, ["fleets", "servers", "nodes"]],
   ["autoscalers", checkAutoscalers, ["autoscalers"]],
   ["permissions", checkPermissions, ["sdkRole"]],

@@ -41,7 +41,8 @@ export type Part =
   | "nodes"
   | "autoscalers"
   | "policies"
-  | "sdkRole";
+  | "sdkRole"
+  | "applications";
 
 export interface Snapshot {
   readonly namespace: string;
@@ -70,6 +71,8 @@ export interface Snapshot {
   readonly autoscalers: readonly FleetAutoscaler[];
   readonly policies: readonly GameServerAllocationPolicy[];
   readonly sdkRole?: ClusterRole;
+  /** The Argo CD Applications that own Agones' controller. No check depends on being allowed to read them. */
+  readonly applications: readonly KubeObject[];
   readonly gaps: ReadonlyMap<Part, string>;
 }
 
@@ -83,6 +86,10 @@ export interface SnapshotOptions {
 const DEPLOYMENTS = builtIn<Deployment>("apps", "Deployment", "deployments", true);
 const CLUSTER_ROLES = builtIn<ClusterRole>("rbac.authorization.k8s.io", "ClusterRole", "clusterroles", false);
 const API_SERVICES = builtIn<KubeObject>("apiregistration.k8s.io", "APIService", "apiservices", false);
+const APPLICATIONS = {
+  ...builtIn<KubeObject>("argoproj.io", "Application", "applications", true),
+  version: "v1alpha1",
+};
 const ALLOCATION_API = "v1.allocation.agones.dev";
 const COMPONENT = /^agones-(controller|extensions|allocator|processor|ping)$/;
 /** A release's Secret can be 1 MiB. */
@@ -194,8 +201,22 @@ export async function readSnapshot(
     autoscalers: await reads.list("autoscalers", FLEETAUTOSCALERS),
     policies: await reads.list("policies", GAMESERVERALLOCATIONPOLICIES),
     sdkRole: await reads.get("sdkRole", CLUSTER_ROLES, "", sdkRole),
+    applications: await owningApplications(reads, namespace),
     gaps,
   };
+}
+
+/** A user who may not list them in all namespaces may still do so in Argo CD's default one. */
+async function owningApplications(reads: Reads, namespace: string): Promise<KubeObject[]> {
+  const isController = (resource: unknown): boolean =>
+    ["kind", "namespace", "name"].map((field) => textAt(resource, field)).join("/") ===
+    `Deployment/${namespace}/agones-controller`;
+  const unlessOwner = (application: KubeObject): KubeObject =>
+    listAt(application, "status.resources").some(isController) ? application : ({ metadata: {} } as KubeObject);
+  let found = await reads.list("applications", APPLICATIONS, {}, unlessOwner);
+  if (reads.gaps.has("applications"))
+    found = await reads.list("applications", APPLICATIONS, { namespace: "argocd" }, unlessOwner);
+  return found.filter(({ metadata }) => metadata.name);
 }
 
 /** The value `gameservers.namespaces`, whose default is the same in both charts. */
