@@ -23,11 +23,13 @@ import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts"
 import { decideBadNodes } from "./decide-bad-nodes.ts";
 import { badNodeFinding, decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
 import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
+import { withLostTrust } from "./decide-lost-trust.ts";
 import { decideFailedMatches } from "./decide-match-cause.ts";
 import { isNotable, type Share, type Shares } from "./decide-notable.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";
 import { expiringCredentials, listsFull, unknownCallers } from "./decide-warnings.ts";
+import type { LostTrust } from "./lost-trust.ts";
 
 export interface AllocationSnapshot extends Hosts {
   readonly fleets: readonly Fleet[];
@@ -41,6 +43,8 @@ export interface AllocationSnapshot extends Hosts {
   /** Without them, matches and nodes are not judged. */
   readonly records?: readonly GameServerRecord[] | undefined;
   readonly expiring: readonly ExpiringCredential[];
+  /** Without it, the certificates are taken to be in place. */
+  readonly lostTrust?: LostTrust | undefined;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -61,7 +65,7 @@ const LOSSES = ["refused", "passedOn"] as const;
 type Loss = (typeof LOSSES)[number];
 
 /** One finding for one fleet, or for none. */
-interface Symptom {
+export interface Symptom {
   readonly finding: Finding;
   readonly fleet?: string | undefined;
   readonly requests: number;
@@ -145,7 +149,8 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
   ];
   for (const finding of warnings) if (finding) symptoms.push({ finding, requests: 0, ongoing: true });
 
-  const causes = fold(symptoms);
+  const idle = facts.map(({ fleet }) => objectKey(fleet)).filter((key) => now - (lastServed.get(key) ?? 0) >= QUIET_MS);
+  const causes = fold(withLostTrust(symptoms, snapshot.lostTrust, idle));
   const reasons = new Map<string, CauseReason>();
   for (const { fleets, reason, ongoing } of causes)
     if (ongoing) for (const key of fleets) reasons.getOrInsert(key, reason);

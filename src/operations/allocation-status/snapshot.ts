@@ -20,7 +20,7 @@ import type { AllocationSnapshot } from "./decide-allocation-status.ts";
 import { decideExpiring, decideRequests } from "./decide-requests.ts";
 
 export interface ClusterObjects
-  extends Pick<AllocationSnapshot, "nodes" | "fleets" | "sets" | "autoscalers" | "servers" | "records"> {
+  extends Pick<AllocationSnapshot, "nodes" | "fleets" | "sets" | "autoscalers" | "servers" | "records" | "lostTrust"> {
   readonly policies: readonly GameServerAllocationPolicy[];
   readonly healthReports: readonly ClusterHealthReport[];
   /** Undefined if they cannot be read. */
