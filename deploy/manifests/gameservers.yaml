@@ -12,6 +12,7 @@ metadata:
     heritage: Helm
     release: agones-manual
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Delete=false,Prune=false
     helm.sh/resource-policy: keep
 spec:
@@ -34,6 +35,7 @@ metadata:
     heritage: Helm
     release: agones-manual
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Delete=false,Prune=false
     helm.sh/resource-policy: keep
 ---
@@ -48,6 +50,7 @@ metadata:
     heritage: Helm
     release: agones-manual
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Delete=false,Prune=false
     helm.sh/resource-policy: keep
 rules:
@@ -66,6 +69,7 @@ metadata:
     heritage: Helm
     release: agones-manual
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Delete=false,Prune=false
     helm.sh/resource-policy: keep
 roleRef:

@@ -1279,6 +1279,9 @@ metadata:
     component: certificates
     heritage: Helm
     release: agones-manual
+  annotations:
+    argocd.argoproj.io/sync-options: Force=true,Replace=true
+    checksum/registration: 7ffdcb87
 spec:
   template:
     spec:

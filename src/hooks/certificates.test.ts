@@ -140,6 +140,7 @@ test.each(["NotFound", "Forbidden"] as const)(
     const patch = async (_type: unknown, _namespace: string, name: string) => {
       if (name === "agones-managed-fields-webhook") throw statusError(reason, "refused");
       patched.push(name);
+      return { metadata: { name } };
     };
     const client: Client = new Proxy(context.client, {
       get: (target, name) => (name === "patch" ? patch : Reflect.get(target, name).bind(target)),

@@ -4,13 +4,14 @@ import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { SECRETS, type Secret } from "#api/core/resources.ts";
-import type { KubeObject, ResourceType } from "#api/meta/object.ts";
-import { isForbidden, StatusError, unlessNotFound } from "#api/meta/status.ts";
+import { StatusError, unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { isBundled } from "#net/tls/agones-certificates.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { outlastSync } from "./argo-cd.ts";
+import { type CompletedObject, setCaBundles } from "./ca-bundles.ts";
 import { checkedBundle, namespaceShare } from "./client-trust.ts";
 import {
   isRenewing,
@@ -32,6 +33,9 @@ export interface CertificateContext {
 
 const TLS_SECRET = "kubernetes.io/tls";
 const CLIENT_SECRET = "allocator-client.default";
+const TRUST_LIST = "allocator-client-ca";
+/** A Secret left by Agones holds no CA. The API server can trust the certificate itself. */
+const WEBHOOK_ANCHORS = ["ca.crt", "server.crt"];
 const HOSTS_ANNOTATION = "stadion.dev/certificate-hosts";
 /** On `allocator-client-ca`: the namespaces whose entries were added here. No other entry is ever removed. */
 const NAMESPACES_ANNOTATION = "stadion.dev/client-namespaces";
@@ -40,6 +44,7 @@ const REVOKED_ANNOTATION = "stadion.dev/revoked-namespaces";
 const KEEPING_OWN = "Keeping a certificate that was not generated. To have one generated, delete its Secret.";
 
 const split = (list: string): string[] => list.split(",").filter(Boolean);
+const entryOf = (gameNamespace: string): string => `allocator-client.${gameNamespace}.crt`;
 
 /** The flags of the `hooks` program. Lists are comma-separated, and an empty value skips its certificate. */
 export interface CertificateSettings {
@@ -58,11 +63,12 @@ export async function ensureCertificates(context: CertificateContext, settings: 
   // the client CA Secret while it was empty, and then updates it as the container starts.
   const failed = await ensureClientCertificates(context, split(namespaces), renewClients);
   if (allocatorHosts) await ensureAllocatorCertificate(context, split(allocatorHosts), renewServers);
-  if (webhookSecret) {
-    const caBundle = await ensureWebhookCertificate(context, webhookSecret, renewServers);
-    if (settings.patchWebhooks) await setWebhookCaBundles(context, caBundle);
-    if (settings.patchApiService) await setApiServiceCaBundle(context.client, caBundle);
-  }
+  if (webhookSecret) await ensureWebhookCertificate(context, webhookSecret, renewServers);
+  await outlastSync(
+    context,
+    () => readTrustList(context),
+    () => publishWebhookCa(context, settings),
+  );
   if (failed.length > 0)
     throw new Error(`Failed to update the Secrets ${failed.join(", ")}. All other certificates are up to date.`);
 }
@@ -74,8 +80,7 @@ export async function ensureWebhookCertificate(
   step: RenewalStep = "none",
 ): Promise<string> {
   const certificate: Renewable = {
-    // A Secret left by Agones holds no CA. The API server can trust the certificate itself.
-    anchors: ["ca.crt", "server.crt"],
+    anchors: WEBHOOK_ANCHORS,
     issue: async () => {
       const issued = await issue("admission-controller", [`agones-controller-service.${namespace}.svc`], clock);
       return { "ca.crt": issued["ca.crt"], "server.crt": issued["tls.crt"], "server.key": issued["tls.key"] };
@@ -151,11 +156,10 @@ export async function ensureClientCertificates(
       return { ...pair, "issuer.crt": issuer };
     },
   };
-  const trustList = await readSecret(client, namespace, "allocator-client-ca");
+  const trustList = await readSecret(client, namespace, TRUST_LIST);
   const namespacesIn = (annotation: string): string[] => split(trustList?.metadata.annotations?.[annotation] ?? "");
   const [managed, revoked] = [namespacesIn(NAMESPACES_ANNOTATION), new Set(namespacesIn(REVOKED_ANNOTATION))];
   if (managed.length === 0 && gameNamespaces.length === 0) return [];
-  const entryOf = (gameNamespace: string): string => `allocator-client.${gameNamespace}.crt`;
   const trusted = { ...trustList?.data };
   for (const each of [...managed, ...gameNamespaces]) delete trusted[entryOf(each)];
   if (Object.keys(trusted).length > 0)
@@ -193,36 +197,27 @@ export async function ensureClientCertificates(
     [REVOKED_ANNOTATION]: [...revoked.union(new Set(managed).difference(new Set(gameNamespaces)))].join(),
   };
   await writeSecret(client, trustList, {
-    metadata: { namespace, name: "allocator-client-ca", annotations },
+    metadata: { namespace, name: TRUST_LIST, annotations },
     data: trusted,
   });
   return failed;
 }
 
-async function setWebhookCaBundles({ client, log }: CertificateContext, caBundle: string): Promise<void> {
-  const set = (kind: string, name: string): Promise<KubeObject> =>
-    client.patch(clusterResource("admissionregistration.k8s.io", `${kind}WebhookConfiguration`), "", name, {
-      type: "json",
-      operations: [{ op: "add", path: "/webhooks/0/clientConfig/caBundle", value: caBundle }],
-    });
-  await set("Validating", "agones-validation-webhook");
-  await set("Mutating", "agones-mutation-webhook");
-  await set("Mutating", "zzz-agones-mutation-webhook");
-  // The chart can leave this one out, and a role written for an earlier release does not name it. Nothing depends on it.
-  await unlessNotFound(set("Mutating", "agones-managed-fields-webhook")).catch((error: unknown) => {
-    if (!isForbidden(error)) throw error;
-    log.warn({ error }, "Game Pods keep their field tracking, because the webhook that clears it has no CA bundle");
-  });
+/** The trust list, if it exists, with the entries that were added here. */
+async function readTrustList({ client, namespace }: CertificateContext): Promise<CompletedObject[]> {
+  const object = await readSecret(client, namespace, TRUST_LIST);
+  const fields = split(object?.metadata.annotations?.[NAMESPACES_ANNOTATION] ?? "").map(entryOf);
+  return object ? [{ type: SECRETS, object, fields }] : [];
 }
 
-async function setApiServiceCaBundle(client: Client, caBundle: string): Promise<void> {
-  const type = clusterResource("apiregistration.k8s.io", "APIService");
-  await client.patch(type, "", "v1.allocation.agones.dev", { type: "merge", patch: { spec: { caBundle } } });
-}
-
-function clusterResource(group: string, kind: string): ResourceType<KubeObject> {
-  const plural = `${kind.toLowerCase()}s`;
-  return { group, version: "v1", kind, plural, namespaced: false, decode: (json) => json as unknown as KubeObject };
+/** Sets the CA bundles to what the Secret holds now, so that a Job never undoes the renewal step of a later one. */
+async function publishWebhookCa(
+  context: CertificateContext,
+  settings: CertificateSettings,
+): Promise<CompletedObject[]> {
+  if (!settings.webhookSecret) return [];
+  const { data = {} } = await context.client.get(SECRETS, context.namespace, settings.webhookSecret);
+  return setCaBundles(context, settings, trustBundle(data, { anchors: WEBHOOK_ANCHORS }));
 }
 
 /** Secret data for a certificate with a CA of its own. The CA's key is discarded. */

@@ -35,13 +35,13 @@ export async function renew(data: SecretData, step: RenewalStep, { issue, anchor
 }
 
 /** The keys that hold what verifies the current, next and previous certificates. */
-export function trustedKeys(data: SecretData, { anchors }: Renewable): string[] {
+export function trustedKeys(data: SecretData, { anchors }: Pick<Renewable, "anchors">): string[] {
   const candidates = [anchors, anchors.map((key) => NEXT + key), [PREVIOUS]];
   return candidates.flatMap((keys) => keys.find((key) => data[key]) ?? []);
 }
 
 /** The values of `trustedKeys`, as one PEM bundle in base64. */
-export function trustBundle(data: SecretData, certificate: Renewable): string {
+export function trustBundle(data: SecretData, certificate: Pick<Renewable, "anchors">): string {
   return concatenate(trustedKeys(data, certificate).map((key) => data[key]));
 }
 

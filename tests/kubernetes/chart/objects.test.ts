@@ -236,3 +236,12 @@ test("the certificates Job runs again when a webhook is added, which needs a CA 
   );
   expect(added).not.toBe(without);
 });
+
+test("the certificates Job changes with the webhooks' settings, so that a sync of changed objects includes it", async () => {
+  const [before, after] = await Promise.all(
+    [[], ["agones.extensions.mutatingWebhook.annotations.team=games"]].map(async (settings) =>
+      Object.values(await render(settings)).find(({ kind }) => kind === "Job"),
+    ),
+  );
+  expect(after).not.toEqual(before);
+});

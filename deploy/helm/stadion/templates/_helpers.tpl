@@ -42,6 +42,8 @@ Object metadata. Takes root and name, and optionally namespace, clusterScoped, c
 {{- if and .keep (not .root.Values.agones.crds.cleanupOnDelete) }}
   {{- $_ := set $annotations "helm.sh/resource-policy" "keep" }}
   {{- $_ := set $annotations "argocd.argoproj.io/sync-options" "Delete=false,Prune=false" }}
+  {{- /* Otherwise an Application that no longer renders the object would never be in sync. */}}
+  {{- $_ := set $annotations "argocd.argoproj.io/compare-options" "IgnoreExtraneous" }}
 {{- end -}}
 metadata:
   name: {{ .name | quote }}

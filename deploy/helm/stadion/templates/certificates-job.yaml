@@ -59,10 +59,16 @@ and one to the webhooks, since a new one has no CA bundle. */}}
 {{- $pod := include "stadion.hookPod" (dict "root" . "task" "certificates" "args" $args) }}
 {{- $clears := ne (toString .Values.stadion.clearManagedFields) "false" }}
 {{- $revision := print $pod ($agones.allocator.clientCAs | default dict) $clears | sha256sum | trunc 8 }}
+{{- /* Argo CD recreates the Job in each sync, which repairs what the sync erased. The checksum makes it do so with ApplyOutOfSyncOnly too. */}}
+{{- $registration := list }}
+{{- range list $agones.controller $agones.extensions }}
+  {{- $registration = append $registration (pick . "allocationApiService" "validatingWebhook" "mutatingWebhook") }}
+{{- end }}
+{{- $annotations := dict "argocd.argoproj.io/sync-options" "Force=true,Replace=true" "checksum/registration" (toJson $registration | sha256sum | trunc 8) }}
 ---
 apiVersion: batch/v1
 kind: Job
-{{ include "stadion.metadata" (dict "root" . "name" (printf "%s-%s" $name $revision) "labels" (dict "component" "certificates")) }}
+{{ include "stadion.metadata" (dict "root" . "name" (printf "%s-%s" $name $revision) "labels" (dict "component" "certificates") "annotations" $annotations) }}
 spec:
   template:
     spec: {{- $pod | nindent 6 }}
