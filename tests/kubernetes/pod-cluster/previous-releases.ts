@@ -31,6 +31,7 @@ export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
 
 export const LAST_RELEASE = PREVIOUS_RELEASES[0] as PreviousRelease;
 export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
+export const LAST_WITHOUT_SYNC_REPAIR: PreviousRelease = previousRelease("0.7.0", "94c3b40b", "0.7.0-released");
 
 /** The path of an archive with only the chart of a commit. */
 export function releasedChart(commit: string): string {
