@@ -29,6 +29,7 @@ import { ChangeWriter, type SeenAllocation } from "./writes/change-writer.ts";
 import { freesServer, isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-types.ts";
 import { ReadFirst } from "./writes/read-first.ts";
+import { UnheardAllocations } from "./writes/unheard-allocations.ts";
 
 type CountsDecision = { readonly change?: CountsChange } | { readonly refused: string };
 
@@ -56,6 +57,7 @@ export class GameServerSession {
   readonly #initial: InitialValues;
   readonly #changes: ChangeWriter;
   readonly #calls: ReadFirst;
+  readonly #unheard: UnheardAllocations;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
   readonly #seats: SeatTimers;
@@ -92,7 +94,8 @@ export class GameServerSession {
         else if (reservedUntil !== undefined) this.#reserve.arm(reservedUntil);
       },
     });
-    this.#calls = new ReadFirst(options, this.#newest, this.#changes);
+    this.#unheard = new UnheardAllocations(options);
+    this.#calls = new ReadFirst(options, this.#newest, this.#changes, this.#unheard);
     this.#unhealthy = this.#changes.waitingState?.state === "Unhealthy";
     this.#reserve = new ReserveTimer(clock, () =>
       this.#submitInBackground({ ...this.#stateNow("RequestReady"), onlyFrom: "Reserved" }),
@@ -236,7 +239,9 @@ export class GameServerSession {
     const decision = decide(seen);
     if ("refused" in decision) throw new RpcError("Unknown", decision.refused);
     if (!decision.change) return { gameServer: seen, changed: false };
-    const ordered = this.#ordered(decision.change) as CountsChange;
+    const ordered = this.#initial.applies
+      ? (this.#ordered(decision.change) as CountsChange)
+      : this.#unheard.protect(decision.change, seen);
     const change = ordered.type === "list" ? this.#departures.record(ordered) : ordered;
     await this.#note(change);
     return { gameServer: applyCounts(seen, [change]), changed: true };
@@ -245,13 +250,19 @@ export class GameServerSession {
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */
   async append(signal: AbortSignal, list: string, value: string): Promise<GameServer> {
     await this.read(signal);
-    return this.#calls.inOrder(() => this.#appender.append(list, value));
+    return this.#calls.inOrder(() => {
+      this.#unheard.onAppended(value);
+      return this.#appender.append(list, value);
+    });
   }
 
   /** Returns the stored object with pending counter, list and player changes applied, so a game reads its own writes. */
   async readCounts(signal: AbortSignal): Promise<GameServer> {
     await this.read(signal);
-    return this.#calls.inOrder(async () => this.#counted());
+    return this.#calls.inOrder(async () => {
+      this.#unheard.onCountsRead();
+      return this.#counted();
+    });
   }
 
   /** Notes that the game is being shown this version, and returns it. */

@@ -48,6 +48,14 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     breaks: ["only a game that has seen an allocation undoes it"],
     likelyWith: ["racing-calls"],
   },
+  "unheard-allocation": {
+    effect: "after a repeated unlock, an idle game's reset erases an allocation's count and seats",
+    file: "src/sdkserver/writes/read-first.ts",
+    from: "      this.#unheard.onRead(before, counted(), seen);\n",
+    to: "",
+    breaks: ["a match keeps what its allocation has set", "a player keeps a seat that is held or taken"],
+    likelyWith: ["blind-resets", "counters"],
+  },
   "kept-lists": {
     effect: "a reset keeps the last match's lists",
     file: "src/rules/match/reset.ts",

@@ -13,6 +13,7 @@ import type { SessionOptions } from "../session-options.ts";
 import type { ChangeWriter, SeenAllocation } from "./change-writer.ts";
 import type { EntryChange } from "./decide-types.ts";
 import { entries } from "./decide-write.ts";
+import type { UnheardAllocations } from "./unheard-allocations.ts";
 
 /** The longest that a call waits, for its own read and for earlier ones together. */
 const MAX_WAIT_MS = 250;
@@ -45,6 +46,7 @@ export class ReadFirst {
   readonly #options: Options;
   readonly #newest: NewestGameServer;
   readonly #changes: ChangeWriter;
+  readonly #unheard: UnheardAllocations;
   readonly #waiting: WaitingCall[] = [];
   readonly #reads = new Map<string, number>();
   #allocation: string | undefined;
@@ -54,10 +56,11 @@ export class ReadFirst {
   /** Set during a read. */
   #stopWaiting: (() => void) | undefined;
 
-  constructor(options: Options, newest: NewestGameServer, changes: ChangeWriter) {
+  constructor(options: Options, newest: NewestGameServer, changes: ChangeWriter, unheard: UnheardAllocations) {
     this.#options = options;
     this.#newest = newest;
     this.#changes = changes;
+    this.#unheard = unheard;
     newest.subscribe((server) => {
       const allocation = server && currentAllocation(server);
       if (allocation !== this.#allocation) this.#reads.clear();
@@ -74,7 +77,7 @@ export class ReadFirst {
 
   /** Makes a call at once, or after the calls that are waiting. It must submit its change before its first `await`. */
   inOrder<T>(call: () => Promise<T>): Promise<T> {
-    return this.#stopWaiting ? this.#enqueue(call) : call();
+    return this.#unheard.during(() => (this.#stopWaiting ? this.#enqueue(call) : call()));
   }
 
   /** Like `inOrder`, after a read if the label seems unchanged. */
@@ -86,7 +89,7 @@ export class ReadFirst {
     if (!this.#options.lookAhead || !seemsUnchanged || reads === MAX_READS || !this.#mayBeAllocated)
       return this.inOrder(submit);
     this.#reads.set(key, reads + 1);
-    return this.#enqueue(submit, label);
+    return this.#unheard.during(() => this.#enqueue(submit, label));
   }
 
   /** Makes the waiting calls now. */
@@ -126,6 +129,8 @@ export class ReadFirst {
     const { clock, lookAhead } = this.#options;
     const labels = this.#waiting.flatMap(({ label }) => label ?? []);
     for (const call of this.#waiting) call.label = undefined;
+    const counted = (): GameServer => this.#changes.withCounts(this.#newest.current as GameServer);
+    const [before, seen] = [counted(), this.#changes.seen];
     const done = (read?: GameServer): void => {
       if (this.#stopWaiting !== done) return;
       // Only an unlock suggests that the game knows of the allocation. After any other repeat, its values stay protected.
@@ -133,6 +138,7 @@ export class ReadFirst {
         this.#ahead = { read, seen: this.seenAtCall };
         lookAhead?.accept(read);
       }
+      this.#unheard.onRead(before, counted(), seen);
       this.#stopWaiting = undefined;
       cancel();
       this.#advance();

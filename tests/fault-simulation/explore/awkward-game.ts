@@ -23,6 +23,12 @@ export const [TICKET, HAS_CLAIM] = ["example.com/ticket", "example.com/has-claim
 /** Every request names its party in this annotation. */
 export const REQUEST = "example.com/request";
 export const LAST_ALLOCATED = "agones.dev/last-allocated";
+/** An allocation sets this label to `true`, and its game sets it back. */
+export const LOCK = "agones.dev/sdk-locked";
+/** The SDK server's documented limit on repeats of a label. */
+const MAX_EARLY_UNLOCKS = 3;
+/** After this time, a game's earlier calls have been written. */
+const QUIET_MS = 2000;
 /** How long a game without a claim waits for its first player. */
 const PATIENCE_MS = 35_000;
 
@@ -161,6 +167,19 @@ export class AwkwardGame implements GameProcess {
     void (call === "Set" ? this.#sdk.resetValues(this.#isIdle) : this.#sdk.changeState(call, this.#isIdle));
   }
 
+  /**
+   * Resets an idle server with several calls, and does not look at its watch between them. A call that begins after the SDK server
+   * has seen an allocation may overwrite it. So the game waits for its unlock only if that is an early one, on a quiet server.
+   */
+  resetBlindly(): void {
+    const { timeline } = this.#context;
+    if (!this.#isIdle() || this.#seen?.status?.state !== "Ready") return;
+    const { unlocks, lastCallAt } = this.#sdk;
+    const isRepeat = this.#seen.objectMeta?.labels[LOCK] === "false";
+    const mayWait = isRepeat && unlocks < MAX_EARLY_UNLOCKS && timeline.now - lastCallAt > QUIET_MS;
+    void this.#sdk.resetBlindly(mayWait && timeline.chance(0.5), this.#isIdle);
+  }
+
   /** Takes its own server, as for players who come through a server browser. */
   allocateItself(): void {
     if (this.#round > 1 || !/^(Ready|Shutdown)$/.test(this.#seen?.status?.state ?? "")) return;
@@ -237,6 +256,7 @@ export class AwkwardGame implements GameProcess {
     record({ type: "loaded", ...this.#names });
     if (has("startup-probe")) this.#ping();
     this.#listening.resolve();
+    if (has("blind-resets")) void this.#sdk.resetValues(this.#isIdle);
     void (has("launch") ? this.#sdk.changeState("Ready") : this.#offer(this.#isIdle));
     if (!has("no-sdk")) return;
     this.#invited.add(this.#settings.PASSWORD);

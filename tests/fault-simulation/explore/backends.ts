@@ -14,6 +14,7 @@ import {
   DEFAULT_SETTINGS,
   gameConfirms,
   HAS_CLAIM,
+  LOCK,
   loadMsOf,
   MISSING_MAP,
   type Party,
@@ -23,7 +24,6 @@ import {
 import { type Context, FAR, FLEET, HOME } from "./context.ts";
 import { callerRegion, urlOf } from "./http.ts";
 import { allocateOnce } from "./plain-caller.ts";
-import { LOCK } from "./stored-versions.ts";
 
 /** How long players try to connect, beyond the game's load. */
 const CONNECT_MS = 8000;

@@ -61,6 +61,7 @@ const CHOICES = table({
   "racing-calls": { chance: 0.5 },
   "self-allocation": { chance: 0.4, excludes: ["launch"] },
   "initial-values": { chance: 0.4 },
+  "blind-resets": { chance: 0.5, needs: ["label-lock"], excludes: ["launch"] },
   "game-confirms": { chance: 0.5, needs: ["claims"] },
   "pings-when-ready": { chance: 0.2, needs: ["launch"] },
   "no-sdk": {

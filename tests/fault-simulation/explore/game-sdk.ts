@@ -21,6 +21,10 @@ export class GameSdk {
   readonly #process: Process;
   readonly #gameName: () => string;
   #score = 0;
+  /** When the last call began. */
+  lastCallAt = 0;
+  /** How often it has set its label. */
+  unlocks = 0;
 
   constructor(context: Context, pod: GamePod, process: Process, gameName: () => string) {
     this.#context = context;
@@ -63,6 +67,27 @@ export class GameSdk {
     await set("teams", Beta.method.updateList, { list: { name: "teams" }, updateMask: { paths: ["values"] } });
   }
 
+  /**
+   * Repeats its unlock and resets its values, and asks `isWanted` only before a retry. `waits` makes the reset follow the unlock's
+   * response. Otherwise all calls begin at once.
+   */
+  async resetBlindly(waits: boolean, isWanted: IsWanted): Promise<void> {
+    const { has } = this.#context;
+    const { killed } = this.#pod.sidecar.process;
+    const set = <M extends DescMethod>(key: string, method: M, fields: MessageInitShape<M["input"]>) =>
+      this.#call({ call: "Set", key }, method, fields, () => !killed.aborted || isWanted());
+    const clear = (name: string) =>
+      set(name, Beta.method.updateList, { list: { name }, updateMask: { paths: ["values"] } });
+    const unlocked = set("locked", SDK.method.setLabel, { key: "locked", value: "false" });
+    if (waits) await unlocked;
+    await Promise.all([
+      has("counters") &&
+        set("rooms", Beta.method.updateCounter, { counterUpdateRequest: { name: "rooms", count: 0n } }),
+      has("counters") && clear("teams"),
+      has("seats") && clear("players"),
+    ]);
+  }
+
   /** Repeats the call until the sidecar responds, even with an error. Resolves with whether it succeeded. */
   async #call<M extends DescMethod>(
     call: Call,
@@ -77,6 +102,8 @@ export class GameSdk {
       const bound = sdkMethods(runs.session, gates).get(method);
       if (!process.killed.aborted && bound?.kind === "unary") {
         const asked = { server: this.#pod.record.name, game: this.#gameName(), ...call, since: timeline.now };
+        this.lastCallAt = timeline.now;
+        if (call.key === "locked") this.unlocks++;
         const sent = bound.call(create<M["input"]>(method.input, fields), { signal });
         const [result] = (await process.unlessKilled(Promise.allSettled([sent]))) ?? [];
         const error = result?.status === "fulfilled" ? undefined : `${result?.reason ?? "no response"}`;

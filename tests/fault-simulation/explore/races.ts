@@ -41,6 +41,8 @@ export function startRaces(context: Context, backends: Backends): void {
       if (!(game instanceof AwkwardGame)) return;
       if (role === "allocator" && has("racing-calls") && dice.chance(0.3))
         timeline.after(dice.around(settings.writeLatencyMs), () => game.interfere());
+      if (role === "allocator" && has("blind-resets") && dice.chance(0.5))
+        timeline.after(dice.around(settings.writeLatencyMs), () => game.resetBlindly());
       if (role === "controller" && has("self-allocation") && stateOf(records.server(name).stored) === "Ready")
         timeline.after(dice.around(50), () => game.allocateItself());
     });

@@ -5,11 +5,8 @@ import type { Settings } from "../judge/history.ts";
 import { INITIAL_SCORE } from "../records.ts";
 import { countOf, stateOf } from "../server-oracle.ts";
 import type { Workload } from "../simulation.ts";
-import { LAST_ALLOCATED, REQUEST, TICKET } from "./awkward-game.ts";
+import { LAST_ALLOCATED, LOCK, REQUEST, TICKET } from "./awkward-game.ts";
 import type { Context } from "./context.ts";
-
-/** An allocation sets this label to `true`, and its game sets it back. */
-export const LOCK = "agones.dev/sdk-locked";
 
 function valuesOf(server: GameServer | undefined): Settings {
   const { labels = {}, annotations = {} } = server?.metadata ?? {};
