@@ -4,7 +4,7 @@ import { defaultHealth } from "#api/agones/defaults.ts";
 import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
-import { lacksNodes, startProblemWith } from "#rules/fleet/diagnose.ts";
+import { lacksNodes, reportedRefusal, startProblemWith } from "#rules/fleet/diagnose.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { describeProblem } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
@@ -174,7 +174,9 @@ export const troubleOf = (set: GameServerSet | undefined): string | undefined =>
 
 /** An obstacle that may still clear soon, as when a node is being added or an image pushed. */
 export const waitingOf = (set: GameServerSet | undefined): string | undefined =>
-  startProblemWith(set, "ServersStuck") ? undefined : describe(set, "ServersUnschedulable", "ContainersWaiting");
+  startProblemWith(set, "ServersStuck")
+    ? undefined
+    : (describe(set, "ServersUnschedulable", "ContainersWaiting") ?? reportedRefusal(set)?.detail);
 
 export type Shortage = "nodes" | "quota";
 

@@ -17,6 +17,8 @@ import { type PodRules, withState } from "./decide-step.ts";
 
 /** No restore is faster than this. It also allows for a node whose clock is ahead. */
 const MIN_RESTORE_MS = 10_000;
+/** How long the container runtime may omit the game's container. If it is really gone, the kubelet starts another sooner. */
+const UNLISTED_MS = 30_000;
 
 /**
  * Marks a server Unhealthy if its Pod failed, was evicted or lost its game container, or is being deleted while the
@@ -33,7 +35,15 @@ export function decideHealth(snapshot: PodSnapshot, rules: PodRules): PodVerdict
   // A match continues during the Pod's grace period, but an idle server must not be allocated.
   const leaving = pod.metadata.deletionTimestamp !== undefined && isDeletable(gameServer);
   if (error === undefined && !leaving) return undefined;
-  return unhealthy(gameServer, `Issue with Gameserver pod${error ? `: ${error}` : ""}`);
+  const update = unhealthy(gameServer, `Issue with Gameserver pod${error ? `: ${error}` : ""}`);
+  return !isDeletable(gameServer) && isUnlisted(pod) ? { ...update, toleranceMs: UNLISTED_MS } : update;
+}
+
+/** True if the Pod goes on, and the kubelet has only inferred an exit because the runtime did not list the game's container. */
+function isUnlisted(pod: Pod): boolean {
+  const { containerID, state, lastState } = gameOf(pod) ?? {};
+  const isInferred = !containerID && !state?.terminated && lastState?.terminated?.reason === "ContainerStatusUnknown";
+  return isInferred && podError(pod) === undefined && pod.status?.phase !== "Succeeded";
 }
 
 /**
@@ -87,9 +97,11 @@ function restartError(gameServer: GameServer, pod: Pod, { gates, product }: PodR
   const unschedulable = pod.status?.conditions?.find(
     ({ type, reason }) => type === "PodScheduled" && reason === "Unschedulable",
   )?.message;
-  if (unschedulable?.includes("free ports") && !product.waitsForFreePorts) return unschedulable;
-  if (pod.status?.phase === "Succeeded") return "the game container has exited";
   const game = gameOf(pod);
+  // A scheduler with an outdated cache can report this for a Pod that is already running.
+  if (unschedulable?.includes("free ports") && !game?.state?.running && !product.waitsForFreePorts)
+    return unschedulable;
+  if (pod.status?.phase === "Succeeded") return "the game container has exited";
   if (!game || !agreeOnReadyContainer(gameServer, pod)) return undefined;
   if (!endedForGood(game, pod) && !hasLostGame(gameServer, pod, gates)) return undefined;
   const state = game.state?.terminated ? game.state : game.lastState;

@@ -8,10 +8,12 @@ import {
   isGameServerPod,
   isTerminal,
 } from "#api/agones/gameserver/predicates.ts";
-import type { Node } from "#api/core/node.ts";
+import type { Node, NodeAddress } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
 import { isControlledBy, type KubeObject } from "#api/meta/object.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
+import { addressState, hasGainedExternalAddress, listsAddress } from "./decide-address.ts";
 import { type Note, type PodRules, withState } from "./decide-step.ts";
 
 /** The GameServer update that its Pod's state requires, or `undefined` for none. */
@@ -22,6 +24,8 @@ interface ServerUpdate {
   readonly note: Note;
   /** Decide again at this time instead of writing earlier. Milliseconds since the epoch. */
   readonly notBefore?: number;
+  /** The cause may be a glitch. Write only once it has lasted this long without a break, and the API confirms it. */
+  readonly toleranceMs?: number;
 }
 
 export interface PodSnapshot {
@@ -31,6 +35,8 @@ export interface PodSnapshot {
   readonly node: Node | undefined;
   /** The server's Fleet, or its set if that has none. Only for decisions that need it. */
   readonly owner?: KubeObject | undefined;
+  /** The node's addresses before their last change, if the server's address was among them. */
+  readonly formerAddresses?: readonly NodeAddress[] | undefined;
 }
 
 export const unhealthy = (gameServer: GameServer, message: string): ServerUpdate => ({
@@ -57,33 +63,53 @@ export function decideMissingPod(snapshot: PodSnapshot): PodVerdict {
   return ownPod(snapshot) ? undefined : unhealthy(gameServer, "Pod is missing");
 }
 
+/** How long a node may omit a server's address. Cloud providers drop one for a moment while traffic still reaches it. */
+const IDLE_GAP_MS = 60_000;
+const IN_USE_GAP_MS = 300_000;
+
 /**
  * Handles a Pod that moved to another node, or a node whose addresses changed. Before Ready the address is updated;
- * afterwards the server becomes Unhealthy. With `addressIsSetting`, that happens only to an idle server that may be moved.
+ * afterwards the server becomes Unhealthy. An idle server follows its node's first external address in place.
  */
 export function decideMigration(
   snapshot: PodSnapshot,
   { addressIsSetting }: Pick<PodRules, "addressIsSetting"> = {},
 ): PodVerdict {
-  const { gameServer, node, owner } = snapshot;
+  const { gameServer, node, formerAddresses } = snapshot;
   const pod = ownPod(snapshot);
   const known = gameServer.status?.nodeName;
   if (isSettled(gameServer) || !known || !pod?.spec.nodeName || pod.metadata.deletionTimestamp) return undefined;
   // A node without a usable address is checked again once it has one.
   if (!node || node.metadata.deletionTimestamp || addressOf(node).primary === undefined) return undefined;
-  const isNodeAddress = node.status?.addresses?.some(({ address }) => address === gameServer.status?.address);
-  // A local node still lists loopback once it has a public address, which is the one that players need.
-  const isCurrent = addressIsSetting ? addressOf(node).primary === gameServer.status?.address : isNodeAddress;
-  if (pod.spec.nodeName === known && isCurrent) return undefined;
-  const isKept = addressIsSetting && (isNodeAddress || !(isDeletable(gameServer) && owner && allowsMoves(owner)));
-  if (!isBeforeReady(gameServer) && !isKept) return unhealthy(gameServer, "Node migration occurred");
-  return {
-    // Host ports assigned by a cloud product are already in the spec.
-    gameServer: applyAddressAndPorts(gameServer, pod, node),
-    note: {
-      type: "Warning",
-      reason: gameServer.status?.state ?? "",
-      message: "Address updated due to Node migration",
-    },
-  };
+  if (addressIsSetting) return decideNewSetting(snapshot, pod, node);
+  const state = pod.spec.nodeName === known ? addressState(gameServer, node, formerAddresses) : "Replaced";
+  const isIdle = isDeletable(gameServer);
+  if (state !== "Replaced" && isIdle && hasGainedExternalAddress(gameServer, node))
+    return readdressed(gameServer, pod, node);
+  if (state === "Listed") return undefined;
+  const cause = state === "Missing" ? `: Node ${known} no longer lists ${gameServer.status?.address}` : "";
+  const update = isBeforeReady(gameServer)
+    ? readdressed(gameServer, pod, node)
+    : unhealthy(endedBy(gameServer, "Unhealthy", "NodeLost"), MIGRATED + cause);
+  return state === "Missing" ? { ...update, toleranceMs: isIdle ? IDLE_GAP_MS : IN_USE_GAP_MS } : update;
 }
+
+const MIGRATED = "Node migration occurred";
+
+/** On the local cluster, a new address ends only an idle server that may be moved. */
+function decideNewSetting({ gameServer, owner }: PodSnapshot, pod: Pod, node: Node): PodVerdict {
+  const { primary, all } = addressOf(node);
+  const { nodeName, address } = gameServer.status ?? {};
+  // A local node still lists loopback once it has a public address, which is the one that players need.
+  if (pod.spec.nodeName === nodeName && primary === address) return undefined;
+  const isReplaced = !listsAddress(all, address) && isDeletable(gameServer) && owner && allowsMoves(owner);
+  return isReplaced && !isBeforeReady(gameServer)
+    ? unhealthy(gameServer, MIGRATED)
+    : readdressed(gameServer, pod, node);
+}
+
+const readdressed = (gameServer: GameServer, pod: Pod, node: Node): ServerUpdate => ({
+  // Host ports assigned by a cloud product are already in the spec.
+  gameServer: applyAddressAndPorts(gameServer, pod, node),
+  note: { type: "Warning", reason: gameServer.status?.state ?? "", message: "Address updated due to Node migration" },
+});

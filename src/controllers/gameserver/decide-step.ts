@@ -9,8 +9,10 @@ import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
+import { withoutRefusal } from "#rules/gameserver/pod-refusal.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
+import { hasGainedExternalAddress } from "./decide-address.ts";
 import { hasLostGame, usesSidecarContainers } from "./decide-restart.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
@@ -146,6 +148,9 @@ function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): 
     if (runOf(marked) > 1) return write(asReady(marked), ...notes);
     return write(asReady(marked), ...notes, normal("Ready", "SDK.Ready() complete"));
   };
+  // A new external address goes into this write, because the server can be allocated as soon as it is Ready.
+  if (gameServer.status?.nodeName && node && hasGainedExternalAddress(gameServer, node))
+    return become(applyAddressAndPorts(gameServer, pod, node));
   if (gameServer.status?.nodeName) return become(withPodAddresses(gameServer, pod));
   return placed(gameServer, pod, node, rules, (there) => become(there, normal("Ready", "Address and port populated")));
 }
@@ -175,7 +180,7 @@ function placed(
   if (!node) return { type: "poll", for: "Node in the cache" };
   let there: GameServer;
   try {
-    there = applyAddressAndPorts(gameServer, pod, node, product);
+    there = applyAddressAndPorts(withoutRefusal(gameServer), pod, node, product);
   } catch (error) {
     return { type: "fail", error };
   }

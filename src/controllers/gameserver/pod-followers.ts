@@ -4,9 +4,9 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isGameServerPod } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import type { Node } from "#api/core/node.ts";
+import type { Node, NodeAddress } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { PODS } from "#api/core/resources.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, type KubeObject, objectKey, splitKey } from "#api/meta/object.ts";
 import type { Client, Reader } from "#kube/client.ts";
@@ -21,6 +21,7 @@ import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { serversOf, topOwnerOf } from "../server-owners.ts";
+import { listsAddress } from "./decide-address.ts";
 import { decideHealth, decideSucceeded } from "./decide-health.ts";
 import { decideNodeLoss } from "./decide-node-health.ts";
 import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
@@ -116,12 +117,29 @@ function createFollower(
 
   /** By name, until when a deleted node may return. */
   const returnsBy = new Map<string | undefined, number>();
+  /** By server UID, the monotonic time since which a tolerated cause has lasted. A restart only prolongs the tolerance. */
+  const toleratedSince = new Map<string | undefined, number>();
+  /** By server UID. */
+  const formerAddresses = new Map<string | undefined, readonly NodeAddress[]>();
 
   const snapshot = (gameServer: GameServer): PodSnapshot => {
     const pod = informers.pods.lister.get(objectKey(gameServer));
     const node = pod?.spec.nodeName ? informers.nodes.lister.get(pod.spec.nodeName) : undefined;
-    return { gameServer, pod, node, owner: readsOwner ? topOwnerOf(gameServer, informers) : undefined };
+    const owner = readsOwner ? topOwnerOf(gameServer, informers) : undefined;
+    return { gameServer, pod, node, owner, formerAddresses: formerAddresses.get(gameServer.metadata.uid) };
   };
+
+  /** Decides, and keeps track of how long the cause has lasted. */
+  const judge = (seen: PodSnapshot): PodVerdict => {
+    const verdict = decide(seen, rules);
+    const { uid } = seen.gameServer.metadata;
+    if (!verdict?.toleranceMs) toleratedSince.delete(uid);
+    else if (!toleratedSince.has(uid)) toleratedSince.set(uid, clock.monotonic());
+    return verdict;
+  };
+
+  const toleranceLeft = ({ metadata }: GameServer, toleranceMs: number = 0): number =>
+    (toleratedSince.get(metadata.uid) ?? -Infinity) + toleranceMs - clock.monotonic();
 
   const controller = createController({
     name,
@@ -135,14 +153,16 @@ function createFollower(
       const gameServer = own.get(key);
       if (!gameServer) return;
       const seen = snapshot(gameServer);
-      let verdict = decide(seen, rules);
+      let verdict = judge(seen);
       if (!verdict) return;
       const nodeWait = seen.node ? undefined : returnsBy.get(seen.pod?.spec.nodeName);
-      const waitMs = Math.max(verdict.notBefore ?? 0, nodeWait ?? 0) - clock.now();
-      if (waitMs > 0) return { requeueAfterMs: waitMs };
-      if (asksBeforeAbsence) verdict = decide({ ...seen, pod: await livePod(client, key) }, rules);
+      const notBefore = Math.max(verdict.notBefore ?? 0, nodeWait ?? 0);
+      const waitMs = Math.max(notBefore - clock.now(), toleranceLeft(gameServer, verdict.toleranceMs));
+      if (waitMs > 0) return { requeueAfterMs: Math.ceil(waitMs) };
+      if (verdict.toleranceMs && nodeChanged) verdict = judge({ ...seen, node: await liveNode(client, seen.node) });
+      else if (verdict.toleranceMs || asksBeforeAbsence) verdict = judge({ ...seen, pod: await livePod(client, key) });
       // Retry, because a Pod that never reaches the cache can be deleted without an event.
-      if (!verdict) throw new ExpectedRetry("waiting for its Pod in the cache");
+      if (!verdict) throw new ExpectedRetry("waiting for the cache");
       const written = own.wrote(await client.update(GAMESERVERS, verdict.gameServer));
       recorder.event(written, verdict.note.type, verdict.note.reason, verdict.note.message);
     },
@@ -152,14 +172,20 @@ function createFollower(
   const consider = (gameServer: GameServer | undefined): void => {
     if (!gameServer) return;
     const filling = caches.some(({ synced }) => !synced);
-    if (filling || decide(snapshot(own.newest(gameServer)), rules)) controller.enqueue(objectKey(gameServer));
+    if (filling || judge(snapshot(own.newest(gameServer)))) controller.enqueue(objectKey(gameServer));
   };
   const considerOwner = (pod: Pod): void => {
     if (isGameServerPod(pod))
       consider(informers.gameServers.lister.get(`${pod.metadata.namespace}/${controllerOf(pod)?.name}`));
   };
   informers.pods.addHandler({ add: considerOwner, update: considerOwner, delete: considerOwner });
-  informers.gameServers.addHandler({ add: consider, update: consider });
+  informers.gameServers.addHandler({
+    add: consider,
+    update: consider,
+    delete: ({ metadata }) => {
+      for (const records of [toleratedSince, formerAddresses]) records.delete(metadata.uid);
+    },
+  });
   if (readsOwner) {
     const update = (owner: KubeObject, old: KubeObject): void => {
       if (allowsMoves(owner) && !allowsMoves(old)) for (const server of serversOf(owner, informers)) consider(server);
@@ -173,7 +199,11 @@ function createFollower(
     informers.nodes.addHandler({
       add: considerServersOn,
       update: (node, old) => {
-        if (nodeChanged(node, old)) considerServersOn(node);
+        if (!nodeChanged(node, old)) return;
+        const addresses = old.status?.addresses ?? [];
+        for (const { metadata, status } of informers.gameServers.lister.byIndex(BY_NODE, old.metadata.name ?? ""))
+          if (listsAddress(addresses, status?.address)) formerAddresses.set(metadata.uid, addresses);
+        considerServersOn(node);
       },
       delete: (node) => {
         const [{ name }, until] = [node.metadata, clock.now() + NODE_RETURN_MS];
@@ -190,5 +220,11 @@ function createFollower(
 export async function livePod(client: Pick<Reader, "list">, key: string): Promise<Pod | undefined> {
   const { namespace, name } = splitKey(key);
   const { items } = await client.list(PODS, { namespace, fieldSelector: `metadata.name=${name}` });
+  return items[0];
+}
+
+/** Like `livePod`, for a cached node. */
+async function liveNode(client: Pick<Reader, "list">, cached: Node | undefined): Promise<Node | undefined> {
+  const { items } = await client.list(NODES, { fieldSelector: `metadata.name=${cached?.metadata.name}` });
   return items[0];
 }

@@ -13,16 +13,18 @@ import { PODS } from "#api/core/resources.ts";
 import { matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
-import { isAlreadyExists, isForbidden, isInvalid, unlessDeleted } from "#api/meta/status.ts";
+import { isAlreadyExists, isForbidden, isInvalid, isThrottled, StatusError, unlessDeleted } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { testGraceSeconds } from "#rules/gameserver/launch.ts";
 import { withReadyStamp } from "#rules/gameserver/lifetime.ts";
+import { withRefusal } from "#rules/gameserver/pod-refusal.ts";
 import { morePorts } from "#rules/gameserver/why-not-ready.ts";
 import { buildPod, DEFAULT_SERVICE_ACCOUNT, type PodOptions } from "#rules/pod/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import type { ControllerInformers } from "../informers.ts";
@@ -30,6 +32,7 @@ import { OwnWrites } from "../own-writes.ts";
 import { type Allocation, type PortAllocator, PortsExhausted } from "../ports/port-allocator.ts";
 import { decideStep, maySkipStarting, type Note, type PodRules, withState } from "./decide-step.ts";
 import { livePod } from "./pod-followers.ts";
+import { Refusals } from "./refused-pods.ts";
 import { type Progress, trackProgress } from "./server-progress.ts";
 
 export interface GameServerOptions {
@@ -48,6 +51,8 @@ export interface GameServerOptions {
   /** An update that must be stored before an ended server is removed, if there is one. */
   readonly finalUpdateOf?: (server: GameServer) => GameServer | undefined;
 }
+
+type Retry = Exclude<Outcome, void>;
 
 /** Guards against an infinite loop caused by a bug in `decideStep`. No server needs this many steps. */
 const MAX_STEPS = 12;
@@ -120,9 +125,12 @@ export class GameServerReconciler {
         case "allocatePorts":
           gameServer = await this.#allocatePorts(gameServer);
           break;
-        case "createPod":
-          ({ gameServer, created: written } = await this.#createPod(gameServer, progress));
+        case "createPod": {
+          const result = await this.#createPod(gameServer, progress);
+          if ("requeueAfterMs" in result) return result;
+          ({ gameServer, created: written } = result);
           break;
+        }
         case "markPod":
           written = await this.#markPod(step.pod, step.containerId);
       }
@@ -168,7 +176,7 @@ export class GameServerReconciler {
   async #createPod(
     gameServer: GameServer,
     progress: Progress,
-  ): Promise<{ gameServer: GameServer | undefined; created: Pod | undefined }> {
+  ): Promise<{ gameServer: GameServer | undefined; created: Pod | undefined } | Retry> {
     const { client, informers, recorder, clock, pod: podOptions } = this.#options;
     const expanded = withStaticPortsExpanded(gameServer);
     const { namespace = "", name = "" } = gameServer.metadata;
@@ -176,6 +184,7 @@ export class GameServerReconciler {
     const there = informers.pods.lister.get(objectKey(gameServer));
     if (there && isControlledBy(there, gameServer)) created = there;
     else {
+      const began = clock.monotonic();
       try {
         created = await client.create(PODS, buildPod(expanded, podOptions));
         recorder.event(gameServer, "Normal", "Creating", `Pod ${name} created`);
@@ -185,10 +194,7 @@ export class GameServerReconciler {
             gameServer: await this.#moveToError(gameServer, withRemedy(error.message, podOptions)),
             created: undefined,
           };
-        if (!isAlreadyExists(error)) {
-          recorder.event(gameServer, "Warning", "Creating", `error creating Pod for GameServer ${name}`);
-          throw error;
-        }
+        if (!isAlreadyExists(error)) return this.#retryPod(gameServer, progress, error, began);
         created = await this.#existingPod(gameServer, namespace, name);
       }
     }
@@ -197,6 +203,28 @@ export class GameServerReconciler {
       return { gameServer, created };
     }
     return { gameServer: await this.#write(withState(expanded, "Starting"), []), created };
+  }
+
+  /** Reports why the attempt that `began` created no Pod. The server stays Creating, so that its set does not count a failed start. */
+  async #retryPod(gameServer: GameServer, progress: Progress, error: unknown, began: number): Promise<Retry> {
+    const { recorder, clock, log } = this.#options;
+    const message = `error creating Pod for GameServer ${gameServer.metadata.name}: ${messageOf(error)}`;
+    recorder.event(gameServer, "Warning", "Creating", message);
+    if (!(error instanceof StatusError) || isThrottled(error)) throw error;
+    progress.refusals ??= new Refusals(began);
+    const { refusals } = progress;
+    const now = clock.monotonic();
+    const requeueAfterMs = refusals.delayMs(now);
+    if (requeueAfterMs === undefined) throw error;
+    log.error({ gsKey: objectKey(gameServer), error }, "Pod creation was refused");
+    const refused = withRefusal(gameServer, messageOf(error));
+    // If this write fails, the next attempt repeats it.
+    if (refused !== gameServer && refusals.mayStore(now))
+      await this.#write(refused, []).then(
+        () => refusals.onStored(now),
+        () => {},
+      );
+    return { requeueAfterMs };
   }
 
   /** A Pod with this name exists. It is either ours, from a pass whose update failed, or must be removed first. */

@@ -1,5 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import type { Refusals } from "./refused-pods.ts";
 
 /**
  * What has happened to a server's Pod, to distinguish a Pod that is gone from one that was never created. Losing this
@@ -13,6 +14,8 @@ export interface Progress {
   podExpectedUntil?: number;
   /** The UID of the Pod, if it was deleted while it was in the cache. */
   deletedPod?: string;
+  /** Set once the API has refused to create the Pod. */
+  refusals?: Refusals;
 }
 
 /** Returns a function that gives the mutable record of a cached server. The record is dropped with the server. */

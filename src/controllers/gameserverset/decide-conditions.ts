@@ -31,14 +31,27 @@ type SetConditionState<T extends keyof typeof GAMESERVERSET_CONDITIONS> = Condit
 export function decideConditions(snapshot: ConditionsSnapshot): SetHealth {
   const replicas = { ...snapshot, servers: withoutSurge(snapshot.servers) };
   const problems = findStartProblems(snapshot.set.spec.replicas, replicas);
+  const refusal = podRefusal(replicas);
   const states = {
-    Available: available(replicas, problems),
+    Available: available(replicas, [...problems, ...refusal]),
     BackingOff: backingOff(problems),
     Unschedulable: unschedulable(problems),
     ReplacementBlocked: replacementBlocked(snapshot),
   };
   const conditions = withConditions(snapshot.set, states, snapshot.now);
-  return { conditions, ...(problems.length > 0 && { startProblems: problems }) };
+  // Even an empty list is stored beside a refusal, because readers would otherwise derive the problems from the conditions.
+  return { conditions, ...(problems.length + refusal.length > 0 && { startProblems: problems }) };
+}
+
+/**
+ * A Pod that is still being retried. Only the condition reports it: a rollout would take the start problem for a quota, and stop
+ * working servers to make room.
+ */
+function podRefusal({ servers, refusalOf }: StartSnapshot): StartProblem[] {
+  const refused = startingServers(servers).filter((server) => refusalOf?.(server));
+  const [oldest] = refused.sort(anyOf(byAge, byName));
+  const detail = oldest && refusalOf?.(oldest);
+  return detail ? [{ reason: "CreationRefused", detail }] : [];
 }
 
 /** The first of the reasons that applies. */

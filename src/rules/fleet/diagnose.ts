@@ -3,6 +3,7 @@
 import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { isCrashLooping } from "../gameserver/why-not-ready.ts";
 import { problemsInConditions } from "./start-messages.ts";
@@ -34,6 +35,12 @@ export const startProblemWith = (
   set: GameServerSet | undefined,
   ...reasons: readonly StartProblem["reason"][]
 ): StartProblem | undefined => startProblemsOf(set).find(({ reason }) => reasons.includes(reason));
+
+/** Why the API refuses a set's servers or Pods. It includes Pods that are still being retried, so it is only for reports. */
+export function reportedRefusal(set: GameServerSet | undefined): StartProblem | undefined {
+  const { reason, message = "" } = conditionOf(set?.status?.conditions, "Available") ?? {};
+  return reason === "CreationRefused" ? { reason, detail: message } : undefined;
+}
 
 /** True if some of a set's servers fit on no node. */
 export const lacksNodes = (set: GameServerSet | undefined): boolean => !!startProblemWith(set, "ServersUnschedulable");
@@ -69,7 +76,7 @@ export function diagnoseFleet(
     .filter(({ spec, status }) => spec.replicas > (status?.allocatedReplicas ?? 0) + (status?.reservedReplicas ?? 0))
     .sort((a, b) => Number(isStable(b)) - Number(isStable(a)));
   const troubled = starting.flatMap((set) => {
-    const [problem] = startProblemsOf(set, observed);
+    const problem = reportedRefusal(set) ?? startProblemsOf(set, observed)[0];
     return problem ? [{ set, problem }] : [];
   });
   return troubled[0] && { ...troubled[0], hasWorkingSet: troubled.length < starting.length };

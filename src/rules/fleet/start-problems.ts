@@ -7,6 +7,7 @@ import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
 import { isTestServer, restartTestMs, testRunMs } from "../gameserver/launch.ts";
+import { describeRefusal } from "../gameserver/pod-refusal.ts";
 import { lastStopMs, runOf, runStart } from "../gameserver/reuse.ts";
 import { type Obstacle, obstacleOf, scheduledAt, whyNotReady } from "../gameserver/why-not-ready.ts";
 
@@ -26,12 +27,15 @@ export interface PodEvidence {
   /** Describes what a server is waiting for. */
   readonly why: (server: GameServer) => string;
   readonly obstacleOf: (server: GameServer) => Obstacle | undefined;
+  /** Why the server has no Pod, if the API keeps refusing it. */
+  readonly refusalOf?: (server: GameServer) => string | undefined;
 }
 
 /** `portSetting` is the user-facing name of the host port setting. */
 export const podEvidence = (podOf: (server: GameServer) => Pod | undefined, portSetting?: string): PodEvidence => ({
   why: (server) => whyNotReady(server, podOf(server), portSetting),
   obstacleOf: (server) => obstacleOf(server, podOf(server), portSetting),
+  refusalOf: (server) => (podOf(server) ? undefined : describeRefusal(server)),
   scheduledAt: (server) => scheduledAt(podOf(server)),
 });
 

@@ -10,6 +10,7 @@ import { storedEndReason } from "#api/endings/end-reason.ts";
 import { RUN_IMAGE_PREFIX } from "#api/stadion/image-map.ts";
 import { gameContainer, readyFlagsOf } from "../pod/wrapper.ts";
 import { isTestServer } from "./launch.ts";
+import { describeRefusal } from "./pod-refusal.ts";
 import { runOf } from "./reuse.ts";
 
 /** A problem that blocks a server's start and will not clear on its own. */
@@ -131,7 +132,7 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (state === "Unhealthy" && phase === "Running" && !disabled && periodSeconds)
     return `the game is running but did not call the SDK's Health() every ${periodSeconds} s`;
   if (state === "Error" || state === "Unhealthy") return `the server is ${state}; see its events for the cause`;
-  if (!pod) return `the server is ${state} and no Pod was found`;
+  if (!pod) return describeRefusal(server) ?? `the server is ${state} and no Pod was found`;
   const noNode = whyNoNode(server, pod, portSetting);
   if (noNode) return UNSCHEDULABLE + noNode;
   const [waiting] = waitingOf(pod);

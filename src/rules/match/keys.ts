@@ -56,6 +56,8 @@ export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
 export const OPEN_UNTIL_TERMINATION_ANNOTATION = "stadion.dev/open-until-termination";
 /** `NODE,…`: where starts of the server's set had just failed. Its Pod prefers other nodes. */
 export const AVOIDED_NODES_ANNOTATION = "stadion.dev/avoided-nodes";
+/** Why the API keeps refusing the Pod of a server that is still Creating. */
+export const POD_REFUSAL_ANNOTATION = "stadion.dev/pod-refusal";
 
 /** `MATCH_UID,LAST_ALLOCATED,SECONDS`, or only `MATCH_UID` without a limit. */
 export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
@@ -194,6 +196,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   "stadion.dev/drain-other-warnings": { lasts: "server", setBy: "other" },
   [OPEN_UNTIL_TERMINATION_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [AVOIDED_NODES_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [POD_REFUSAL_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
   [DISRUPTED_MATCH_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },

@@ -9,7 +9,7 @@ import type { Endpoints, EndpointsFactory, Protocol } from "./endpoints.ts";
 import { identifyCaller } from "./identify-caller.ts";
 import type { NodeGames } from "./node-games.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
-import { releasedAddresses } from "./node-pods.ts";
+import { addressKeys, releasedAddresses, UNPUBLISHED } from "./node-pods.ts";
 
 export interface RouterOptions {
   readonly pods: Informer<Pod>;
@@ -116,9 +116,11 @@ export class ConnectionRouter {
 
   #podChanged(pod: Pod | undefined, old: Pod): void {
     // A waiting connection may also come from the Pod that lost the address, and must not be passed to its successor.
+    // An identified one stays while the Pod runs on without an address, because the kubelet may only have failed to read it.
+    const runsOn = pod !== undefined && addressKeys(pod).includes(UNPUBLISHED);
     for (const address of releasedAddresses(pod, old))
-      for (const { socket, podUid = old.metadata.uid } of this.#byAddress.get(address) ?? [])
-        if (podUid === old.metadata.uid) socket.destroy();
+      for (const { socket, podUid } of this.#byAddress.get(address) ?? [])
+        if (podUid === undefined || (podUid === old.metadata.uid && !runsOn)) socket.destroy();
     for (const connection of [...this.#waiting]) this.#route(connection);
   }
 

@@ -76,6 +76,16 @@ describe("identity", () => {
     expect(await node.whoIs(early)).toBe("new");
   });
 
+  test("a game keeps its connections while its Pod's status has no address", async () => {
+    const node = await TestNode.open();
+    await node.addGame("match", A);
+    const socket = await node.connect(A);
+    await node.clock.advance(0);
+    await node.publish("match", A, { podIP: undefined, podIPs: [] });
+    await node.publish("match", A);
+    expect(await node.whoIs(socket)).toBe("match");
+  });
+
   test("an address that two Pods report is not served", async () => {
     const node = await TestNode.open();
     await node.addGame("old", A);
