@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Node } from "#api/core/node.ts";
+import { avoidNodes } from "#api/core/node-affinity.ts";
 import type { Container, Pod, PodSpec } from "#api/core/pod.ts";
 import { chooseNode } from "./decide-node.ts";
 import { NodeLoad } from "./node-load.ts";
@@ -180,6 +181,12 @@ describe("chooseNode prefers", () => {
     expect(messageOf(packed(), a, b)).toBe("on b");
     const full = at(buildNode("c", { allocatable: { pods: "3" } }), packed(), packed(), packed());
     expect(messageOf(packed(), full, a, b)).toBe("on b");
+  });
+
+  test("the emptier node if a node preference cancels packing", () => {
+    const pod = { ...packed(), spec: avoidNodes(packed().spec, ["a"]) };
+    expect(messageOf(pod, at(buildNode("a"), packed(), packed()), at(buildNode("b")))).toBe("on b");
+    expect(messageOf(pod, at(buildNode("a"), packed()), at(buildNode("b"), buildPod(), buildPod()))).toBe("on a");
   });
 
   test("the emptier node without packing, then the first by name", () => {
