@@ -35,12 +35,14 @@ export function selectServer(
   weights: VersionWeights,
   find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
-  const { namespace, selectors: all, world, spec, accepted } = ticket;
+  const { namespace, selectors: all, world, spec, accepted, suspects } = ticket;
   const peers = cache.peersIn(namespace);
   const selectors = world ? all.filter(({ source }) => mayOpenWorld(source, spec, peers)) : all;
   return findByPrecedence(selectors, peers, accepted, find, ({ server }, selector, eligibility) => {
     const turn = weights.otherTurn(ticket, server);
-    return turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);
+    const other = turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);
+    // The weight moves no request to a node that may be dead.
+    return other && suspects?.host(other.server) && !suspects.host(server) ? undefined : other;
   });
 }
 
