@@ -132,6 +132,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     ...createPodFollowers({ ...shared, product, recorderFor, addressIsSetting: options.addressIsSetting }),
     createGameServerSetController({
       ...shared,
+      product,
       nodeCounts,
       ports,
       ...portSetting,

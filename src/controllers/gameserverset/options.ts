@@ -1,4 +1,5 @@
 /** The dependencies and limits of the GameServerSet controller. */
+import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
@@ -36,6 +37,7 @@ export interface GameServerSetOptions {
   readonly nodeCounts: NodeCounts;
   readonly ports: PortAllocator;
   readonly gates: FeatureGates;
+  readonly product?: CloudProduct | undefined;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly log: Logger;

@@ -24,6 +24,8 @@ interface TrackedServer {
   readonly since: number;
   /** `settled`: the outcome has been counted or does not matter. */
   start: "starting" | "calledReady" | "settled";
+  /** It has been seen on a node. */
+  isScheduled?: boolean;
 }
 
 /** A server whose failed start began a new round. */
@@ -137,6 +139,10 @@ export class StartFailures {
         start: "starting",
       };
       this.#servers.set(nameOf(server), tracked);
+    }
+    if (tracked && !tracked.isScheduled && server.status?.nodeName) {
+      tracked.isScheduled = true;
+      this.#badNodes?.onScheduled(server, now);
     }
     if (!tracked || !hasCalledReady(server)) return;
     const wasRepeating = this.#shortLives.isRepeating;

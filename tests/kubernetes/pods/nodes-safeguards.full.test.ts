@@ -21,8 +21,8 @@ async function stadion(...args: string[]): Promise<string> {
   return [out, err].flat().join("\n");
 }
 
-/** Applies a Distributed fleet of the example game, which crashes at start on `badNode`. */
-function applyFleet(name: string, replicas: number, badNode = "none"): Promise<void> {
+/** Applies a fleet of the example game, which crashes at start on `badNode`. */
+function applyFleet(name: string, replicas: number, badNode = "none", scheduling = "Distributed"): Promise<void> {
   const example = fleet(name, replicas);
   const [game] = (example as unknown as Fleet).spec.template.spec.template.spec.containers;
   const prelude = encodeURIComponent(`if (process.env.NODE_NAME === "${badNode}") process.exit(1)`);
@@ -31,7 +31,7 @@ function applyFleet(name: string, replicas: number, badNode = "none"): Promise<v
   const template = {
     spec: { template: { spec: { containers: [{ ...game, command, env } as unknown as JsonObject] } } },
   };
-  return cluster.apply(applyMergePatch(example, { spec: { scheduling: "Distributed", template } }) as JsonObject);
+  return cluster.apply(applyMergePatch(example, { spec: { scheduling, template } }) as JsonObject);
 }
 
 const untilRollout = (name: string, phase: string, readyReplicas: number): Promise<void> =>
@@ -84,4 +84,17 @@ test("a fleet grows although every game crashes on its emptiest node", async () 
   await cluster.kubectl("scale", "fleet/arena", "--replicas=5");
   await untilReady(cluster, "arena", 5);
   expect((await serversOf(cluster, "arena")).flatMap(avoidedNodesOf)).toContain("worker-2");
+});
+
+test("a Packed fleet leaves the fullest node if every game crashes there", async () => {
+  await cluster.kubectl("cordon", "worker-2");
+  await applyFleet("resident", 2, "none", "Packed");
+  await untilReady(cluster, "resident", 2);
+  await cluster.kubectl("uncordon", "worker-2");
+  await applyFleet("packed", 3, "worker-1", "Packed");
+  await untilReady(cluster, "packed", 3);
+  const servers = (await serversOf(cluster, "packed")).filter(({ status }) => status?.state === "Ready");
+  expect(servers.map(({ status }) => status?.nodeName)).toEqual(["worker-2", "worker-2", "worker-2"]);
+  expect(servers.flatMap(avoidedNodesOf)).toContain("worker-1");
+  await assertPlaying(cluster, await allocate("packed"));
 });

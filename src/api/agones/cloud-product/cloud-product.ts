@@ -37,6 +37,8 @@ export interface CloudProduct {
   readonly portsFromPod: (gameServer: GameServer, pod: Pod) => GameServer;
   /** The product adds a node for a Pod whose ports are not free, so its server is not marked Unhealthy. */
   readonly waitsForFreePorts: boolean;
+  /** The product may reject a Pod whose affinity names a node. */
+  readonly limitsNodeAffinity: boolean;
 }
 
 /** The product's annotation on a Pod cannot be parsed. */

@@ -11,4 +11,5 @@ export const generic: CloudProduct = {
   markEviction,
   portsFromPod: (gameServer) => gameServer,
   waitsForFreePorts: false,
+  limitsNodeAffinity: false,
 };

@@ -29,6 +29,7 @@ export const gkeAutopilot: CloudProduct = {
   placeholderPorts,
   portsFromPod,
   waitsForFreePorts: true,
+  limitsNodeAffinity: true,
 };
 
 function validateGameServerSpec(spec: GameServerSpec, gates: FeatureGates, path: string): readonly FieldError[] {
