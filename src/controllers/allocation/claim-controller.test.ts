@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -64,6 +64,16 @@ test("an unconfirmed server is shut down at its deadline", async () => {
   expect(await stateAfter(9999)).toBe("Allocated");
   expect(await stateAfter(1)).toBe("Shutdown");
   expect(reasons()).toEqual(["Allocated", "ClaimTimeout"]);
+});
+
+test("setting the clock forward does not shorten a claim", async () => {
+  const { world, stateAfter } = await allocated(0, requestOf({ claimTimeoutSeconds: 60 }));
+  expect(await stateAfter(1000)).toBe("Allocated");
+  const now = world.clock.now.bind(world.clock);
+  vi.spyOn(world.clock, "now").mockImplementation(() => now() + 7_200_000);
+  expect(await stateAfter(45_000)).toBe("Allocated");
+  expect(await stateAfter(13_999)).toBe("Allocated");
+  expect(await stateAfter(1)).toBe("Shutdown");
 });
 
 test.each([

@@ -38,7 +38,7 @@ const PROBE_KEY = "(api probe)";
 
 interface Tracked extends PendingClaim {
   server: GameServer;
-  /** The deadline, extended by outages. */
+  /** The deadline, extended by outages. It is in monotonic time, so that setting the clock ends no match early. */
   dueAt: number;
   readonly check: SdkCheck;
 }
@@ -85,16 +85,17 @@ class ClaimReconciler {
       this.forget(server);
       return false;
     }
-    const now = this.#options.clock.now();
+    const { clock } = this.#options;
+    const now = clock.monotonic();
     if (this.#claims.size === 0) this.#lastResponse = now;
     const known = this.#claims.get(objectKey(server));
     if (known?.window === claim.window) known.server = server;
     else if (known?.start === claim.start) this.#track(server, claim, known.dueAt + claim.deadline - known.deadline);
     else {
       // A claim that is seen late, for example after a restart, may have been through an outage.
-      const grace = now - claim.start > MAX_SILENCE_MS ? OUTAGE_GRACE_MS : 0;
+      const grace = clock.now() - claim.start > MAX_SILENCE_MS ? OUTAGE_GRACE_MS : 0;
       // The allocator's clock may differ, so a claim that was seen to begin gets its full length from now.
-      const dueAt = isChange ? now + (claim.deadline - claim.start) : claim.deadline;
+      const dueAt = now + claim.deadline - (isChange ? claim.start : clock.now());
       this.#track(server, claim, Math.max(dueAt, now + grace));
     }
     return true;
@@ -121,7 +122,7 @@ class ClaimReconciler {
     const { client, clock, recorder } = this.#options;
     const claim = this.#claims.get(key);
     if (!claim) return;
-    const now = clock.now();
+    const now = clock.monotonic();
     if (now < claim.dueAt) return { requeueAfterMs: claim.dueAt - now };
     if (now - this.#lastResponse > MAX_SILENCE_MS) return { requeueAfterMs: PROBE_MS };
     const { server, check } = claim;
@@ -176,7 +177,7 @@ class ClaimReconciler {
       failed = !isRejected(error) || error.status.code === 429;
       throw error;
     } finally {
-      const now = this.#options.clock.now();
+      const now = this.#options.clock.monotonic();
       if (failed || now - this.#lastResponse > MAX_SILENCE_MS)
         for (const claim of this.#claims.values()) claim.dueAt = Math.max(claim.dueAt, now + OUTAGE_GRACE_MS);
       this.#lastResponse = now;
