@@ -186,14 +186,20 @@ function firstMatch(stadion: string, options: InitOptions): string {
   return commands.map((command) => `  ${stadion} ${command}`).join("\n");
 }
 
+const AS_OWNER =
+  "Run init as a user who may write to this folder, because it needs no cluster. To print only the manifest, add --filename -";
+
 /** Creates every file or none. The first is the manifest. */
 async function createAll(files: readonly File[]): Promise<void> {
   for (const [at, [name, content]] of files.entries()) {
     await writeFile(name, content, { flag: "wx" }).catch(async (cause: NodeJS.ErrnoException) => {
       await Promise.all(files.slice(0, at).map(([created]) => rm(created)));
       const advice = at === 0 ? "choose another file with --filename" : "move it away first";
+      const remedy = cause.code === "EACCES" ? `\n  ${AS_OWNER}` : "";
       const message =
-        cause.code === "EEXIST" ? `${name} already exists: ${advice}` : `cannot write ${name}: ${messageOf(cause)}`;
+        cause.code === "EEXIST"
+          ? `${name} already exists: ${advice}`
+          : `cannot write ${name}: ${messageOf(cause)}${remedy}`;
       throw new StadionError("Usage", message, { cause });
     });
   }

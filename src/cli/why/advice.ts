@@ -54,10 +54,20 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Killed: `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds in the Fleet's Pod template. ${STOP_TARGET_ADVICE}`,
 };
 
-type Failure = Pick<Ending, "reason"> & Partial<Pick<Ending, "inMatch" | "signal" | "stopFailure" | "parameters">>;
+const EXITED_EARLY =
+  'The command exited with code 0 before the game was Ready, so read its output for the cause. A start script can hide a failure, as a pipe does without "set -o pipefail". It must also wait for the game.';
+/** After this long, a game may instead have been stopped for its missing health pings. */
+const SLOW_START_SECONDS = 10;
 
-export function adviceFor({ reason, inMatch, signal, stopFailure, parameters }: Failure): string | undefined {
+type Failure = Pick<Ending, "reason"> & Partial<Ending>;
+
+export function adviceFor(failure: Failure): string | undefined {
+  const { reason, inMatch, signal, stopFailure, parameters, exitCode, stateSeconds } = failure;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
+  if (reason === "NeverReady" && exitCode === 0)
+    return (stateSeconds?.starting ?? 0) < SLOW_START_SECONDS
+      ? EXITED_EARLY
+      : `${EXITED_EARLY} ${BY_REASON.NeverReady}`;
   if (parameters && (reason === "Crashed" || reason === "LaunchFailed"))
     return `${parameterAdvice(parameters)}. ${READ_OUTPUT}`;
   if (reason !== "Crashed") return BY_REASON[reason];

@@ -32,7 +32,7 @@ export function formatExplanation(
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
     hints.push(`Full log: ${stadion} logs ${name}${namespaceFlag(namespace)}`);
-  if (found.kind === "Match") hints.push(oneLine(matchLogHint(found, stadion)));
+  if (found.kind === "Match") hints.push(matchLogHint(found, stadion));
   return [`${kind} ${oneLine(name)}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join(
     "\n",
   );
@@ -97,10 +97,13 @@ function matchLines(match: MatchExplanation): string[] {
   return [...facts, ...outputLines("Last output:", match.output)];
 }
 
+/** Keeps every space, so that the pasted command finds the match. */
+const exactWord = (text: string): string => printable(shellWord(text)).replaceAll("\n", "\\x0a");
+
 const matchLogHint = ({ matchId, fleet, namespace, logProblem }: MatchExplanation, stadion: string): string =>
   logProblem
-    ? `No full log: ${logProblem}`
-    : `Full log: ${stadion} logs --match-id ${shellWord(matchId)}${fleet ? ` --fleet ${fleet}` : ""}${namespaceFlag(namespace)}`;
+    ? `No full log: ${oneLine(logProblem)}`
+    : `Full log: ${stadion} logs --match-id ${exactWord(matchId)}${fleet ? ` --fleet ${oneLine(fleet)}` : ""}${namespaceFlag(namespace)}`;
 
 function listFacts(facts: Readonly<Record<string, string | undefined>>): string[] {
   return Object.entries(facts).flatMap(([name, value]) =>

@@ -8,6 +8,8 @@ import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/c
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { adviceFor } from "./advice.ts";
 import { endingOfEvents } from "./event-ending.ts";
+import type { MatchExplanation } from "./explain-match.ts";
+import { formatExplanation } from "./format.ts";
 
 const time = (minute: number): string => `2030-01-01T00:${String(minute).padStart(2, "0")}:00Z`;
 
@@ -43,6 +45,18 @@ async function open() {
     keep(name, { serverUid: name, labels: { match: "17", "agones.dev/fleet": "arena" }, reason: "Completed", ...more });
   return { ...commandLine, record, keep, finished };
 }
+
+test("the command for a match's log keeps the spaces of its ID", () => {
+  const match = { kind: "Match", name: "a  b", matchId: "a  b", namespace: "default", summary: "", otherFailures: [] };
+  expect(formatExplanation(match as unknown as MatchExplanation, "stadion")).toContain("logs --match-id 'a  b'");
+});
+
+test("a command that exits at once with code 0 is not advised to load for longer", () => {
+  const after = (starting: number) => adviceFor({ reason: "NeverReady", exitCode: 0, stateSeconds: { starting } });
+  expect(after(1)).toContain("read its output");
+  expect(after(1)).not.toContain("initialDelaySeconds");
+  expect(after(20)).toContain("initialDelaySeconds");
+});
 
 describe("a label", () => {
   test("finds every running and ended server of a match, once", async () => {
