@@ -210,7 +210,7 @@ const runsOneGame = ({ spec }: Fleet, maxReplicas: number): boolean =>
 /** Takes the place of any advice to add servers. */
 const oneGameAdvice = ({ metadata }: Fleet): Pick<Finding, "advice" | "command"> => ({
   advice:
-    "It runs one game at a time, and a second server could overwrite that game's save. Send players to the running match, or wait for it to end. To see its address",
+    "It runs one game at a time, and a second server could overwrite that game's save. To let players share a world, name it in every request from the first one on, as with allocate --world NAME. If its match began without one, send players to its address, or wait for it to end. To see the address",
   command: `get gameservers -l ${FLEET_LABEL}=${metadata.name}${inNamespace(metadata.namespace)}`,
 });
 

@@ -1,0 +1,50 @@
+/**
+ * Follows docs/guides/one-world.md. Only its folder and its user are replaced.
+ * @module-tag slow
+ */
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { askUdp } from "#tests/process-harness/ask.ts";
+import { ROOT, STADION, useCluster } from "#tests/process-harness/cluster.ts";
+import { run } from "#tests/process-harness/program.ts";
+import { blocksOf } from "#tests/process-harness/tutorial.ts";
+
+const cluster = useCluster("--no-quick-start");
+const folder = join(cluster.home, "my-game");
+
+async function follow(block = ""): Promise<string> {
+  const script = block.replaceAll("/srv/my-game", folder).replace("-o stadion", `-o ${userInfo().uid}`);
+  const alias = `stadion() { "${process.execPath}" "${STADION}" --data-dir "${cluster.dataDir}" "$@"; }`;
+  const { code, out, err } = await run("bash", ["-ec", `${alias}\n${script}`], { cwd: folder });
+  expect(code, out + err).toBe(0);
+  expect(err).not.toMatch(/Warning: (?!deleting)/);
+  return out;
+}
+
+test.runIf(process.platform === "linux")(
+  "two players share a world, which keeps its port and its save in a release",
+  async () => {
+    const [start, allocate, release] = blocksOf(readFileSync(join(ROOT, "docs/guides/one-world.md"), "utf8"), "sh");
+    const build = join(folder, "build");
+    mkdirSync(build, { recursive: true });
+    copyFileSync(join(import.meta.dirname, "world-game.mjs"), join(build, "game.mjs"));
+    writeFileSync(join(build, "start.sh"), `#!/bin/sh\n"${process.execPath}" game.mjs "$@" | tee log\n`, {
+      mode: 0o755,
+    });
+    writeFileSync(join(build, "version"), "1");
+    const enter = (player: string) => askUdp({ address: "127.0.0.1", port: 8211 }, player);
+
+    await follow(start);
+    const answers = (await follow(allocate)).split("\n").filter((line) => line.includes("8211"));
+    expect(answers).toEqual([expect.any(String), answers[0]]);
+    await enter("ana");
+    expect(await enter("ben")).toBe("build 1: ana ben");
+    expect((await cluster.tryStadion("allocate my-game")).err).toContain("--world");
+
+    writeFileSync(join(build, "version"), "2");
+    expect(await follow(release)).toContain("8211");
+    expect(await enter("eva")).toBe("build 2: ana ben eva");
+  },
+);
