@@ -20,6 +20,8 @@ export interface Failure extends Routing {
   readonly explanation?: readonly SelectorExplanation[] | undefined;
   /** The key is pinned to a cluster that the request does not select, so that cluster was not asked. */
   readonly isPinnedElsewhere?: boolean;
+  /** Says that a local cluster's store could not write when the request failed. */
+  readonly storeFailure?: string;
   /** For the log. */
   readonly cause?: unknown;
 }

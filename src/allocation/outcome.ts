@@ -39,8 +39,10 @@ export const cancelled = ({ type, failure: { clusters, pinnedCluster } }: Failed
 });
 
 /** What the caller is told. That a server may have been allocated matters more than why the caller did not get one. */
-export const reportedInfo = ({ type, failure }: Failed): ErrorInfo =>
-  type === "unknown" ? outcomeUnknown(failure.pinnedCluster) : failure.info;
+export function reportedInfo({ type, failure }: Failed): ErrorInfo {
+  const info = type === "unknown" ? outcomeUnknown(failure.pinnedCluster) : failure.info;
+  return failure.storeFailure ? { ...info, metadata: { ...info.metadata, message: failure.storeFailure } } : info;
+}
 
 /** The reverse, for what another process reported. Without a reason, `guess` stands. */
 export function withReportedInfo(guess: Failed, info: ErrorInfo | undefined): Failed {

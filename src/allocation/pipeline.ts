@@ -18,13 +18,14 @@ import { restoreKey } from "./matches/restore-key.ts";
 import type { ServeMatches } from "./matches/service.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
 import { Observer, type ObserverOptions } from "./report/observe.ts";
+import { namingStoreFailure, type StoreFailureOptions } from "./report/store-failure.ts";
 import { type ApiCheck, apiCheck } from "./route/api-check.ts";
 import type { ClusterOptions } from "./route/cluster-monitor.ts";
 import { multiCluster } from "./route/multi-cluster.ts";
 import { UnknownNames, type UnknownNamesOptions } from "./select/unknown-names.ts";
 import type { AllocationEngine } from "./write/engine.ts";
 
-type EntryOptions = RequestLimitOptions & ObserverOptions & { readonly gates: FeatureGates };
+type EntryOptions = RequestLimitOptions & ObserverOptions & StoreFailureOptions & { readonly gates: FeatureGates };
 export type PipelineOptions = EntryOptions & ClusterOptions & UnknownNamesOptions;
 
 export interface Pipeline {
@@ -54,7 +55,7 @@ const entrySteps = (observer: Observer, options: EntryOptions): Step[] => [
 
 /** In the process that has the caller: counts the call for `stadion status`, and waits for the game to load. */
 const forCaller = (allocate: Allocate, observer: Observer, placesOf: FindPlaces, options: EntryOptions): Allocate => {
-  const withLoad = awaitingLoad(allocate, placesOf, options);
+  const withLoad = awaitingLoad(namingStoreFailure(allocate, options), placesOf, options);
   return (request, call) => observer.observe(request, call, withLoad);
 };
 

@@ -4,6 +4,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { matchesAny, type Requests } from "#operations/allocation-status/decide-requests.ts";
+import { withStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
 import { snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { type AllocationStatus, explainsState } from "#rules/allocation/allocation-status.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
@@ -37,7 +38,7 @@ export function allocationStatusOf(context: ViewContext, fleet?: Fleet): Allocat
   const requests = snapshot.requests?.filter(
     (each) => (!namespace || each.namespace === namespace) && (!fleet || isFor(each, fleet)),
   );
-  return decideAllocationStatus({ ...snapshot, requests });
+  return withStoreFailure(decideAllocationStatus({ ...snapshot, requests }), context.storeFailure);
 }
 
 const isFor = ({ fleet: named, selectors = [] }: Requests, fleet: Fleet): boolean =>

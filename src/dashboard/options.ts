@@ -34,4 +34,6 @@ export interface DashboardOptions {
 /** What request handlers work with. */
 export interface Backend extends DashboardOptions {
   readonly caches: ClusterCaches;
+  /** Why a local cluster's store could not write a moment ago. */
+  readonly storeFailure: () => string | undefined;
 }

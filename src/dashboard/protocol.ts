@@ -384,6 +384,8 @@ export interface Frame {
   readonly restricted: boolean;
   /** Why the cluster is unreachable. The view then has the last known state. */
   readonly disconnected?: string;
+  /** Says that a local cluster's store cannot write, and what to do. */
+  readonly storeFailure?: string;
   /** The resources that the user may not list or watch. */
   readonly forbidden: readonly string[];
   readonly view: View;

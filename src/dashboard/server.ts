@@ -16,6 +16,7 @@ import { createTimedServer } from "#net/http/peer-timeouts.ts";
 import { readBody } from "#net/http/read-body.ts";
 import { pageNotFound, respond } from "#net/http/respond.ts";
 import { StadionError } from "#operations/errors.ts";
+import { followStoreFailure } from "#operations/store-health.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Access, checkOrigin, SECURITY_HEADERS } from "./access.ts";
 import { ACTIONS } from "./actions.ts";
@@ -54,7 +55,8 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   server.maxConnections = MAX_CONNECTIONS;
   await listen(server, { host: HOST, port: options.port });
   const origin = `http://${HOST}:${(server.address() as AddressInfo).port}`;
-  const backend: Backend = { ...options, caches: new ClusterCaches(options.client, options.clock) };
+  const storeFailure = options.isLocal ? followStoreFailure(options.transport, options.clock) : () => undefined;
+  const backend: Backend = { ...options, caches: new ClusterCaches(options.client, options.clock), storeFailure };
   for (const match of options.earlierMatches?.toReversed() ?? [])
     backend.caches.for(match.namespace).endedMatches.add(match);
   const access = new Access();

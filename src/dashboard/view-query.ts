@@ -42,6 +42,8 @@ export interface ViewContext {
   readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
   /** Only the local cluster serves the logs of ended servers. */
   readonly isLocal: boolean;
+  /** Why a local cluster's store cannot write. */
+  readonly storeFailure?: string | undefined;
 }
 
 /** Names become segments of API paths, so anything else is rejected with BadRequest. */

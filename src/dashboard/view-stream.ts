@@ -7,6 +7,7 @@ import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
+import { describeStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
 import { revisionSelector } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { ownClusterName } from "./clusters.ts";
@@ -50,6 +51,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
     const cache = caches.for(namespace);
     const { outage } = cache;
+    const storeFailure = backend.storeFailure();
     const frame: Frame = {
       cluster: ownClusterName(cache) ?? cluster,
       commandPrefix,
@@ -58,8 +60,9 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
       namespace,
       namespaces: [...new Set([backend.namespace, ...caches.namespaces])].sort().slice(0, MAX_CHOICES),
       disconnected: outage ? (describeApiFailure(outage) ?? messageOf(outage)) : undefined,
+      storeFailure: storeFailure && describeStoreFailure(storeFailure),
       forbidden: cache.forbidden,
-      view: buildView({ cache, query: { ...query, namespace }, now: clock.now(), ...readers }),
+      view: buildView({ cache, query: { ...query, namespace }, now: clock.now(), storeFailure, ...readers }),
     };
     for (const [key, { stop }] of watches) {
       if (used.delete(key)) continue;

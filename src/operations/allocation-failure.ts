@@ -26,6 +26,7 @@ export function reasonLines(info: ErrorInfo | undefined): string[] {
   const { message, cluster } = info?.metadata ?? {};
   if (info?.reason !== "OUTCOME_UNKNOWN") return message ? [`${info?.reason}: ${message}`] : [];
   return [
+    ...(message ? [message] : []),
     cluster === undefined
       ? "OUTCOME_UNKNOWN: a server may have been allocated nevertheless"
       : `OUTCOME_UNKNOWN: the key may hold a server in cluster ${cluster}, and cannot move to another; use a new key to allocate elsewhere`,

@@ -153,7 +153,8 @@ const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean =>
   !call.dryRun && !spec.confirm && !spec.selectors?.[0]?.matchLabels?.[CHECK_LABEL];
 
 function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): RequestKind {
-  const message = failure.message.slice(0, MAX_MESSAGE_LENGTH);
+  const message = (failure.storeFailure ?? failure.message).slice(0, MAX_MESSAGE_LENGTH);
+  if (failure.storeFailure) return { ...refused("Failed", spec), message };
   if (failure.code === "Invalid") return { outcome: "Failed", message };
   if (failure.info.reason === "LOAD_TIMEOUT") return { ...refused("Failed", spec), reason: "LOAD_TIMEOUT", message };
   if (isOverload(failure)) return refused("Overloaded", spec);

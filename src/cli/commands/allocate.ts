@@ -25,7 +25,7 @@ import { addSeat, type SeatFlags, withSeatFlags } from "../allocation-seats.ts";
 import { durationMs, FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
-import { explainRefusal } from "../status/refusal-cause.ts";
+import { explainRefusal, storeFailureLine } from "../status/refusal-cause.ts";
 
 interface AllocateOptions extends ClusterFlags, SeatFlags {
   readonly namespace: string;
@@ -226,6 +226,11 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
     },
     async (error: unknown) => {
       info = errorInfoIn(error);
+      const storeFailure = storeFailureLine(info);
+      if (storeFailure) {
+        session.terminal.err(storeFailure);
+        throw error;
+      }
       for (const line of clusterLinesOf(error)) session.terminal.err(line);
       if (isEmptyElsewhere(error)) return "UnAllocated";
       if (info) for (const line of await causeLines()) session.terminal.err(line);
@@ -239,7 +244,8 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
     ? `${servers} with room for the seats in its list ${options.seatList ?? DEFAULT_SEAT_LIST}`
     : servers;
   const failure = notAllocated(state, selector ? `${seated} that matches the selector` : seated, namespace);
-  const lines = [failure.message, ...(await causeLines())];
+  const storeFailure = storeFailureLine(info);
+  const lines = storeFailure ? [storeFailure, failure.message] : [failure.message, ...(await causeLines())];
   if (flagged.spec?.multiClusterSetting?.enabled && !flagged.spec.explain && !options.dryRun)
     lines.push("Add --explain to see the reason for each cluster.");
   throw new StadionError("NotAllocated", lines.join("\n"));

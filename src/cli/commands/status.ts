@@ -14,8 +14,10 @@ import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
+import { withStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
 import { listDetails, listOptional, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
+import { readStoreFailure } from "#operations/store-health.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import { MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { ABANDONED_LABEL } from "#rules/match/keys.ts";
@@ -26,6 +28,7 @@ import type { Session } from "../session.ts";
 import { autoscalerWarnings } from "../status/autoscaler-warnings.ts";
 import { type AvoidedServers, countAvoided, describeAvoided } from "../status/avoided-servers.ts";
 import { findFixedPorts } from "../status/fixed-port.ts";
+import { orphanedSetWarnings } from "../status/orphaned-sets.ts";
 import { describeUpgrade, type UpgradeStatus, upgradeStatus } from "../status/pending-upgrade.ts";
 import { describeAllocations, progressOf } from "../status/print-allocations.ts";
 
@@ -73,9 +76,11 @@ async function reportRemainingServers({ agent, terminal, dataDir, commandPrefix 
 }
 
 /** Queries the node agent, which may be absent or unresponsive. */
-async function asked(
-  agent: AgentPort,
-): Promise<{ readonly agent: AgentIdentity | undefined; readonly hangs: boolean; readonly containers: readonly AgentContainer[] }> {
+async function asked(agent: AgentPort): Promise<{
+  readonly agent: AgentIdentity | undefined;
+  readonly hangs: boolean;
+  readonly containers: readonly AgentContainer[];
+}> {
   try {
     const identity = await agent.identity();
     return { agent: identity, hangs: false, containers: identity ? await agent.containers().catch(() => []) : [] };
@@ -109,8 +114,10 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       return [];
     }
   };
-  const [{ agent, hangs, containers }, nodes, fleets, servers, details, records] = await Promise.all([
-    kubernetes ? { agent: undefined, hangs: false, containers: [] } : asked(session.agent),
+  const [[{ agent, hangs, containers }, storeFailure], nodes, fleets, servers, details, records] = await Promise.all([
+    kubernetes
+      ? ([{ agent: undefined, hangs: false, containers: [] }, undefined] as const)
+      : Promise.all([asked(session.agent), readStoreFailure(connection.transport)]),
     itemsOf(NODES),
     itemsOf(FLEETS),
     itemsOf(GAMESERVERS),
@@ -118,7 +125,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     listOptional(client, GAMESERVERRECORDS, [undefined, kubernetes?.namespace]),
   ]);
   const snapshot = snapshotOf({ ...details, nodes, fleets, servers, records }, !kubernetes, clock.now());
-  const allocations = decideAllocationStatus(snapshot);
+  const allocations = withStoreFailure(decideAllocationStatus(snapshot), storeFailure);
   const avoided = countAvoided(servers, snapshot.eligibilityOf);
   const down = snapshot.regions
     .filter(isDown)
@@ -165,6 +172,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     warnings: [
       ...(kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers, containers })),
       ...autoscalerWarnings(details.autoscalers, fleets),
+      ...orphanedSetWarnings(details.sets, fleets, session.commandPrefix),
     ],
   };
   if (output === "json" || output === "yaml") session.terminal.out(await formatted(report, output));

@@ -1,7 +1,9 @@
 import type { Command } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
+import { describeStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
 import { StadionError } from "#operations/errors.ts";
+import { readStoreFailure } from "#operations/store-health.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
 import { type MatchOptions, withMatchOptions } from "../match/find-match.ts";
 import { formatted, type OutputFormat } from "../output.ts";
@@ -36,16 +38,27 @@ export function addWhy(program: Command, session: Session): void {
       "after",
       "\nExamples:\n  npx stadion why arena\n  npx stadion why --match-id match-17\n  npx stadion why arena-x7k2p-9qzwm -o json",
     )
-    .action((word: string | undefined, options: WhyOptions) => {
+    .action(async (word: string | undefined, options: WhyOptions) => {
       const { selector, matchId } = options;
       if ([word, selector, matchId].filter((each) => each !== undefined).length !== 1)
         throw new StadionError(
           "Usage",
           "specify either the name of a game server or fleet, or --selector, or --match-id",
         );
+      await reportStoreFailure(session, options.output);
       if (word !== undefined) return whyNamed(session, word, options);
       return selector === undefined ? whyMatch(session, options) : whySelected(session, selector, options);
     });
+}
+
+/** It comes first, because nothing that has happened since is recorded. */
+async function reportStoreFailure(session: Session, output: OutputFormat): Promise<void> {
+  if (session.kubernetes) return;
+  await using connection = session.connect();
+  const failure = await readStoreFailure(connection.transport);
+  if (!failure) return;
+  if (output === "table") session.terminal.out(`${describeStoreFailure(failure)}\nWhat follows may be out of date.\n`);
+  else session.terminal.err(describeStoreFailure(failure));
 }
 
 async function whyMatch(session: Session, options: WhyOptions): Promise<void> {

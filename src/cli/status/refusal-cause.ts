@@ -2,9 +2,11 @@
 
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { CANNOT_SAVE } from "#api/meta/store-failure.ts";
 import type { Reader } from "#kube/client.ts";
 import { reasonLines } from "#operations/allocation-failure.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
+import { describeStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
 import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
@@ -27,6 +29,12 @@ const OUTCOMES: Partial<Record<Reason, RequestKind["outcome"]>> = {
   OVERLOADED: "Overloaded",
   UNAVAILABLE: "Failed",
 };
+
+/** Set if the cluster's store cannot write. That takes the place of any other cause. */
+export function storeFailureLine(info: ErrorInfo | undefined): string | undefined {
+  const message = info?.metadata?.message;
+  return message?.startsWith(CANNOT_SAVE) ? describeStoreFailure(message) : undefined;
+}
 
 /** Empty if the user may only allocate, or if the cause is not known. */
 export async function explainRefusal(session: Session, client: Reader, refusal: Refusal): Promise<string[]> {

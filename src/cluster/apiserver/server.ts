@@ -11,6 +11,7 @@ import type { ApiHandler, ApiRequest, ApiResponse } from "#api/meta/exchange.ts"
 import { MAX_MESSAGE_VALUES } from "#api/meta/input-limits.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, StatusError, statusError } from "#api/meta/status.ts";
+import { STORE_HEALTH_PATH, storeCause } from "#api/meta/store-failure.ts";
 import { pageNotFound } from "#net/http/respond.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -46,6 +47,8 @@ export interface ApiServerOptions {
   readonly version: string;
   /** If absent, `pods/log` returns 503. */
   readonly podLogs?: PodLogs;
+  /** Rejects with `StoreError` if the store cannot write. */
+  readonly probeStore?: () => Promise<void> | undefined;
   /** In [0, 1); for generated names and the length of watches. */
   readonly random?: () => number;
   readonly uid?: () => string;
@@ -76,6 +79,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
 
   const handler: ApiHandler = async (request) => {
     try {
+      if (request.path === STORE_HEALTH_PATH) await options.probeStore?.();
       return await route(context, documents, options.groups, request);
     } catch (error) {
       return errorResponse(error, request, log);
@@ -150,8 +154,8 @@ function errorResponse(error: unknown, request: ApiRequest, log: Logger): ApiRes
   if (error instanceof ObjectTooLarge)
     return statusWithWarnings(statusError("RequestEntityTooLarge", error.message).status);
   log.error({ error, method: request.method, path: request.path }, "request failed");
-  const why = error instanceof StoreError ? `: ${error.message}` : "";
-  return statusWithWarnings(
-    statusError("InternalError", `an error on the server has prevented the request from succeeding${why}`).status,
-  );
+  const message = "an error on the server has prevented the request from succeeding";
+  if (!(error instanceof StoreError)) return statusWithWarnings(statusError("InternalError", message).status);
+  const causes = [storeCause(error.message)];
+  return statusWithWarnings(statusError("InternalError", `${message}: ${error.message}`, { causes }).status);
 }

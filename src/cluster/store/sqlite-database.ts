@@ -5,7 +5,8 @@
  * and the sum of the checksums and is written in the same transaction, so opening can verify that the data matches a
  * commit exactly. Keys are indexed in memory, so there is no on-disk index to become inconsistent.
  */
-import { mkdirSync, statSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
@@ -17,6 +18,8 @@ export const databaseFile = "objects.db";
 const format = 1;
 /** The write-ahead log size, in bytes, that triggers a checkpoint. */
 const checkpointSize = 4 << 20;
+/** After a failed commit, this many bytes must fit before the store counts as writable. */
+const probeSize = 256 << 10;
 const lockTimeoutMs = 200;
 const sumModulus = 2 ** 48;
 
@@ -82,6 +85,8 @@ export class SqliteDatabase {
   readonly #places = new Map<string, Place>();
   #state: State = { revision: 1, reserved: 1, rows: 0, sum: 0 };
   #nextId = 1;
+  /** A commit has failed since the last successful probe. */
+  #hasFailed = false;
   readonly firstRevision: number;
   /** Frames of the write-ahead log that could not be used: a commit cut short by a crash, or damage. */
   readonly discardedFrames: number = 0;
@@ -174,11 +179,28 @@ export class SqliteDatabase {
         else this.#places.delete(key);
       }
     } catch (error) {
+      this.#hasFailed = true;
       if (this.#db.isTransaction) this.#db.exec("ROLLBACK");
-      throw new StoreError("StoreWriteFailed", `${this.#path} could not be written: ${(error as Error).message}`, {
-        cause: error,
-      });
+      throw this.#writeError(error);
     }
+  }
+
+  /** Throws `StoreError` unless commits work. It changes no row. */
+  probe(): void {
+    this.commit([]);
+    if (!this.#hasFailed) return;
+    // On a full disk, a small commit can still fit into the part of the log that a failed one has left.
+    const file = `${this.#path}-probe`;
+    try {
+      try {
+        writeFileSync(file, randomBytes(probeSize), { flush: true });
+      } finally {
+        rmSync(file, { force: true });
+      }
+    } catch (error) {
+      throw this.#writeError(error);
+    }
+    this.#hasFailed = false;
   }
 
   /** Checkpoints a large write-ahead log. Call it when no request is waiting. */
@@ -277,6 +299,12 @@ export class SqliteDatabase {
   /** Recovery advice to append to an error message. */
   get #remedy(): string {
     return `; restore ${this.#folder} from a backup, or remove that folder to start empty, which stops any remaining game servers`;
+  }
+
+  #writeError(cause: unknown): StoreError {
+    return new StoreError("StoreWriteFailed", `${this.#path} could not be written: ${(cause as Error).message}`, {
+      cause,
+    });
   }
 
   #damaged(why: string): StoreError {

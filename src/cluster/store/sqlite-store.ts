@@ -39,6 +39,7 @@ export async function openSqliteStore(folder: string, options: SqliteStoreOption
 
 class SqliteStore implements Store {
   readonly firstRevision: number;
+  problem: string | undefined;
   readonly #thread: Thread;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -61,9 +62,23 @@ class SqliteStore implements Store {
 
   async commit(writes: readonly StoreWrite[]): Promise<void> {
     const started = this.#clock.monotonic();
-    await this.#thread.ask({ op: "commit", writes: writes.map(detached) });
+    await this.#write({ op: "commit", writes: writes.map(detached) });
     const ms = Math.round(this.#clock.monotonic() - started);
     if (ms >= slowCommitMs) this.#log.warn({ ms, writes: writes.length }, "store commit was slow");
+  }
+
+  probe(): Promise<void> {
+    return this.#write({ op: "probe" });
+  }
+
+  async #write(request: Request): Promise<void> {
+    try {
+      await this.#thread.ask(request);
+      this.problem = undefined;
+    } catch (error) {
+      this.problem = (error as Error).message;
+      throw error;
+    }
   }
 
   async close(): Promise<void> {

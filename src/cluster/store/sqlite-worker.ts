@@ -13,6 +13,7 @@ export type Request =
   | { readonly op: "open" }
   | { readonly op: "slice"; readonly after: number; readonly limit: number }
   | { readonly op: "commit"; readonly writes: readonly StoreWrite[] }
+  | { readonly op: "probe" }
   | { readonly op: "close" };
 
 export interface Opened {
@@ -49,6 +50,9 @@ function serve(port: NonNullable<typeof parentPort>, { folder, delayCommitMs }: 
       case "commit":
         opened().commit(request.writes, 0, delayCommitMs > 0 ? slowDown : undefined);
         return undefined;
+      case "probe":
+        opened().probe();
+        return undefined;
       case "close":
         database?.close();
         database = undefined;
@@ -75,7 +79,7 @@ function serve(port: NonNullable<typeof parentPort>, { folder, delayCommitMs }: 
     }
     port.postMessage(reply);
     // Checkpoint after replying, so that the commit is not delayed.
-    if (request.op === "commit") tidy();
+    if (request.op === "commit" || request.op === "probe") tidy();
     if (request.op === "close") port.close();
   });
 }

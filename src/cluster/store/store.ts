@@ -33,6 +33,10 @@ export interface Store {
   load(): AsyncIterable<readonly StoredRow[]>;
   /** Writes the batch as one transaction; resolves when it is on disk, and rejects (nothing written) with `StoreError`. One at a time. */
   commit(writes: readonly StoreWrite[]): Promise<void>;
+  /** Why the last commit or probe failed, if it did. */
+  readonly problem?: string | undefined;
+  /** Tries a write that changes no row, and rejects like `commit`. It may be called during a commit. */
+  probe?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -42,6 +42,8 @@ function App(): VNode {
             <strong>Disconnected.</strong> {outage}. What you see may be out of date. Reconnecting…
           </Notice>
         )}
+        {/* The overview begins with it anyway. */}
+        {frame?.storeFailure && frame.view.type !== "overview" && <Notice tone="error">{frame.storeFailure}</Notice>}
         {frame && frame.forbidden.length > 0 && frame.view.type !== "forbidden" && (
           <Notice tone="warning">
             Some details are missing, because you may not list or watch {frame.forbidden.join(", ")}.

@@ -129,6 +129,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     metrics,
     countCall,
     replicaName: "local",
+    storeProblem: () => api.storeProblem(),
     clock,
     log,
   });

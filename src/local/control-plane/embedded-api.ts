@@ -32,6 +32,8 @@ export interface EmbeddedApiOptions {
 export interface EmbeddedApi {
   readonly handler: ApiHandler;
   readonly server: Runnable;
+  /** Why the store's last write failed, if it did. */
+  storeProblem(): string | undefined;
   /** Closes the listeners, then flushes pending writes. */
   close(): Promise<void>;
 }
@@ -56,10 +58,12 @@ export async function openEmbeddedApi(options: EmbeddedApiOptions): Promise<Embe
     ...options,
     definitions: options.definitions as unknown as readonly JsonObject[],
     objects,
+    probeStore: () => store.probe?.(),
     podLogs: { open: ({ signal, ...query }) => openReconnectingLog(agent, query, { clock, signal }) },
   });
   return {
     handler: server.handler,
+    storeProblem: () => store.problem,
     server: {
       ...server,
       ready: async () => {

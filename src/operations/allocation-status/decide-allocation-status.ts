@@ -118,7 +118,9 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     const loss = LOSSES.find((each) => totals[each] > 0);
     // An invalid request names no fleet, so it could have been for any. A rejected caller loses all of its calls.
     const peers = () => (name || group.rejected ? (groupsOf.get(key) ?? []).map((each) => each.group) : requests);
-    const ongoing = isRecent && (loss ? isNotable(sharesOf(loss, peers(), overall)) : group.isWaiting);
+    // A store that has saved this report works again.
+    const isOver = !isRecent || finding?.reason === "StoreFailing";
+    const ongoing = !isOver && (loss ? isNotable(sharesOf(loss, peers(), overall)) : group.isWaiting);
     if (ongoing && loss) lost.add(loss);
     if (finding) symptoms.push({ finding, fleet: key, requests: totals.refused + totals.waiting, ongoing });
   }

@@ -16,6 +16,7 @@ import {
 } from "./decide-fleet-cause.ts";
 import { LOAD_ADVICE } from "./decide-match-cause.ts";
 import { matchesAny, type Requests, selectsStandalone } from "./decide-requests.ts";
+import { pastStoreFailure } from "./decide-store-failure.ts";
 import { hasFullList, listsFull, REPLACE_TOKEN } from "./decide-warnings.ts";
 
 /** The cluster of one multi-cluster policy. */
@@ -65,6 +66,8 @@ export function decideRequestCause(
 function causeOf(requests: Requests, facts: FleetFacts | undefined, place: Place): Finding | undefined {
   const { outcome, multiCluster, namespace, selectors } = requests;
   if (outcome === "Served" || outcome === "Forwarded" || outcome === "NoRoom") return undefined;
+  const unsaved = pastStoreFailure(requests);
+  if (unsaved) return unsaved;
   if (requests.rejected)
     return {
       reason: "CredentialsRejected",

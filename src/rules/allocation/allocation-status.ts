@@ -2,6 +2,7 @@
 
 /** The name of each cause for people. Of two causes that affect as many requests, the earlier is reported first. */
 export const CAUSE_NAMES = {
+  StoreFailing: "Cannot save",
   CaBundleMissing: "CA bundle missing",
   TrustListEmpty: "No trusted certificates",
   MatchesFail: "Matches fail",
