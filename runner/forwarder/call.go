@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptrace"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -30,13 +30,23 @@ type call struct {
 	r    *http.Request
 	link *link
 	// The only run that may receive the call. Empty if no server has named one.
-	run string
-	// The link's delays when the call arrived.
+	run   string
+	queue *queue
+	// The queue's delays when the call joined it.
 	delays  int
 	arrived time.Time
-	// The connection that carries the current attempt, once the whole request is written.
-	sentOn       *upstream
-	turn         chan struct{}
+	// When the game completed the request. Set only in a port's queue.
+	madeAt time.Time
+	// The connection that carries the current attempt, once later calls may follow.
+	sentOn *upstream
+	turn   chan struct{}
+	// Set only for a unary call.
+	stopHolding context.CancelCauseFunc
+	// The call uses the port's spare connections instead of its link's.
+	borrows bool
+	isRetry bool
+	// The call waits for others, without having met an outage itself.
+	isLate       bool
 	isStream     bool
 	isAdmitted   bool
 	hasResponded bool
@@ -49,9 +59,11 @@ func (l *link) begin(w http.ResponseWriter, r *http.Request) *call {
 	defer f.Unlock()
 	f.calls++
 	l.calls++
-	c := &call{w: w, r: r, link: l, run: f.run, delays: l.delays, arrived: time.Now(), turn: make(chan struct{}, 1)}
+	l.hasCalled = true
+	c := &call{w: w, r: r, link: l, run: f.run, arrived: time.Now(), turn: make(chan struct{}, 1)}
+	c.queue, c.delays = &l.queue, l.queue.delays
 	if c.isAdmitted = f.calls <= maxCalls; c.isAdmitted {
-		l.queue = append(l.queue, c)
+		l.queue.calls = append(l.queue.calls, c)
 	}
 	return c
 }
@@ -64,6 +76,10 @@ func (c *call) end() {
 	l.forwarder.calls--
 	l.calls--
 	l.idleSince = time.Now()
+	// A backlog of writes would otherwise spend most of its time on connecting.
+	if next := c.queue.next(); next != nil && c.queue == &l.writes && c.isHeld() && c.hasResponded {
+		l.handOn(next.link)
+	}
 	l.disconnectIfDone()
 }
 
@@ -89,19 +105,33 @@ func (c *call) withDeadline(ctx context.Context) (context.Context, func()) {
 
 // deliver calls attempt with a connection to the call's run, for as long as it returns errRetry.
 func (c *call) deliver(ctx context.Context, attempt func(*upstream) error) error {
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		u, err := c.connect(ctx, pause > firstPause)
-		if err == nil {
-			started := time.Now()
-			err = use(u, attempt)
-			if time.Since(started) > maxPause {
-				pause = firstPause
-			}
+	for pause := firstPause; ; {
+		if !c.awaitTurn(ctx) {
+			return cmp.Or(context.Cause(ctx), errUnreachable)
 		}
-		if err != errRetry {
+		u, isSpare, err := c.connect(ctx)
+		started := time.Now()
+		if err == nil {
+			err = c.use(ctx, u, attempt)
+		}
+		// A spare connection may have closed before the call began, which is no outage.
+		isStale := isSpare && (err == errRetry || err == errLost) && !c.hasResponded
+		if err != errRetry && !isStale {
 			return err
 		}
-		c.markSent(nil)
+		c.link.forwarder.Lock()
+		if time.Since(started) > maxPause {
+			pause = firstPause
+		} else if u == nil && !c.isRetry {
+			// The calls before this one have already made the quick attempts.
+			pause = min(max(pause, time.Since(c.arrived)), maxPause)
+		}
+		c.sentOn, c.isRetry = nil, c.isRetry || !isStale
+		c.queue.wakeNext()
+		c.link.forwarder.Unlock()
+		if isStale {
+			continue
+		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -109,10 +139,36 @@ func (c *call) deliver(ctx context.Context, attempt func(*upstream) error) error
 			return errUnreachable
 		case <-time.After(pause):
 		}
+		pause = min(2*pause, maxPause)
 	}
 }
 
-func use(u *upstream, attempt func(*upstream) error) error {
+func (c *call) connect(ctx context.Context) (u *upstream, isSpare bool, err error) {
+	if !c.borrows {
+		u, err = c.link.connect(ctx, c)
+	} else if u = c.link.takeSpare(); u != nil {
+		return u, true, nil
+	} else {
+		u, err = c.open(ctx)
+	}
+	if err != nil {
+		return nil, false, errRetry
+	}
+	return u, false, nil
+}
+
+// use makes the attempt if the connection may carry the call.
+func (c *call) use(ctx context.Context, u *upstream, attempt func(*upstream) error) error {
+	if c.borrows {
+		defer c.link.keepSpare(u)
+	}
+	// On a new connection, earlier calls may have to be repeated first.
+	if !c.awaitTurn(ctx) {
+		return errRetry
+	}
+	if err := c.checkRun(u); err != nil {
+		return err
+	}
 	u.calls.Add(1)
 	defer u.endCall()
 	if !u.isUsable() {
@@ -121,70 +177,28 @@ func use(u *upstream, attempt func(*upstream) error) error {
 	return attempt(u)
 }
 
-// connect waits for the call's turn, and returns a connection that may carry it.
-func (c *call) connect(ctx context.Context, isRetry bool) (*upstream, error) {
-	if !c.awaitTurn(ctx) {
-		return nil, errRetry
-	}
-	u, err := c.link.connect(ctx, c.isGRPC())
-	// On a new connection, earlier calls may have to be repeated first.
-	if err != nil || !c.awaitTurn(ctx) {
-		return nil, errRetry
-	}
+// checkRun keeps a call that has waited from a later run, and tells the server how long it has waited.
+func (c *call) checkRun(u *upstream) error {
 	c.link.forwarder.Lock()
-	hasWaited := isRetry || c.link.delays != c.delays
-	c.link.forwarder.Unlock()
+	defer c.link.forwarder.Unlock()
 	isOtherThan := func(run string) bool { return run != "" && run != u.run }
 	switch {
 	case u.run == refusedCaller && c.isStream && c.run != "":
 		// The server has known this Pod, so its view of the node may be out of date.
 		u.retire()
-		return nil, errRetry
+		return errRetry
 	case u.run == refusedCaller:
-		return u, nil
-	case c.hasCallerLeft() && (hasWaited || isOtherThan(c.link.firstRun)):
-		return nil, errUnreachable
-	case hasWaited && isOtherThan(c.run):
-		return nil, errRunEnded
+		return nil
+	case c.hasCallerLeft() && (c.hasMetOutage() || isOtherThan(c.link.firstRun)):
+		return errUnreachable
+	case c.isHeld() && isOtherThan(c.run):
+		return errRunEnded
 	}
-	if hasWaited {
+	if c.isHeld() {
 		c.r.Header.Set(heldHeader, strconv.FormatInt(time.Since(c.arrived).Milliseconds(), 10))
 	}
 	c.run = u.run
-	return u, nil
-}
-
-// awaitTurn keeps the calls of a connection in order, because a game need not wait for their responses.
-func (c *call) awaitTurn(ctx context.Context) bool {
-	for l := c.link; ctx.Err() == nil; {
-		l.forwarder.Lock()
-		isNext := l.next() == c || !slices.Contains(l.queue, c)
-		l.forwarder.Unlock()
-		if isNext {
-			return true
-		}
-		select {
-		case <-c.turn:
-		case <-ctx.Done():
-		}
-	}
-	return false
-}
-
-func (c *call) markSent(u *upstream) {
-	c.link.forwarder.Lock()
-	defer c.link.forwarder.Unlock()
-	c.sentOn = u
-	c.link.wakeNext()
-}
-
-// leaveQueue lets later calls pass. It must come before any write to the game, which may not be reading.
-func (c *call) leaveQueue() {
-	l := c.link
-	l.forwarder.Lock()
-	defer l.forwarder.Unlock()
-	l.queue = slices.DeleteFunc(l.queue, func(other *call) bool { return other == c })
-	l.wakeNext()
+	return nil
 }
 
 // send makes one attempt. It fails with errRetry if the server cannot have processed the request, and otherwise with errLost.
@@ -192,7 +206,7 @@ func (c *call) send(ctx context.Context, u *upstream, body io.Reader) (*http.Res
 	var mayBeSent atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:      func(httptrace.GotConnInfo) { mayBeSent.Store(true) },
-		WroteRequest: func(httptrace.WroteRequestInfo) { c.markSent(u) },
+		WroteRequest: func(httptrace.WroteRequestInfo) { c.onWritten(u) },
 	})
 	request, err := http.NewRequestWithContext(ctx, c.r.Method, "http://"+u.address, body)
 	if err != nil {

@@ -11,6 +11,9 @@ import (
 	"time"
 )
 
+// How long a REST request of unknown length may take to show that it is a single ping.
+const singlePingTime = 20 * time.Millisecond
+
 // health passes on the game's pings, and never makes one up. One ping waits during an outage, and later ones are dropped.
 func (c *call) health() error {
 	c.isStream = true
@@ -25,8 +28,12 @@ func (c *call) health() error {
 	defer abort(nil)
 	pings := make(chan []byte, 1)
 	var hasPinged, isComplete atomic.Bool
+	isSingle := make(chan bool, 1)
 	go func() {
+		count, isValid := 0, false
 		err := c.readPings(func(ping []byte) {
+			count++
+			isValid = count == 1 && !c.isGRPC() && isPing(ping)
 			select {
 			case pings <- ping:
 			default:
@@ -39,6 +46,7 @@ func (c *call) health() error {
 		// The request is complete, so the rules of a unary call apply.
 		isComplete.Store(true)
 		close(pings)
+		isSingle <- isValid
 		defer context.AfterFunc(c.r.Context(), func() { time.AfterFunc(lastCallTime, cancel) })()
 		select {
 		case <-ctx.Done():
@@ -52,6 +60,15 @@ func (c *call) health() error {
 		}
 	}
 	defer closeIfUnread()
+	if !c.isGRPC() && c.r.Method == http.MethodPost {
+		select {
+		case isValid := <-isSingle:
+			if isValid {
+				return c.ping()
+			}
+		case <-time.After(singlePingTime):
+		}
+	}
 
 	wasOpen := false
 	return c.deliver(ctx, func(u *upstream) error {

@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"log"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,14 +18,12 @@ const (
 
 const (
 	// Beyond this, an idle connection keeps none to the SDK server, whose own limit is lower.
-	manyConnections = 16
-	// A connection that takes longer than this has met an outage.
-	promptDial = 250 * time.Millisecond
-	// A shorter outage is not logged.
-	quietOutage = 5 * time.Second
+	manyConnections = 16 - maxSpares
+	// A new connection does not count as leaked for this long, because its request may still be unread.
+	firstCallTime = time.Second
 )
 
-// A forwarder holds what all of a Pod's connections share. Its lock also guards the links, and their calls' places in the queue.
+// A forwarder holds what all of a Pod's connections share. Its lock also guards the ports, the links and the queues.
 type forwarder struct {
 	sync.Mutex
 	links []*link
@@ -40,21 +38,19 @@ type forwarder struct {
 // A link is one of the game's connections. It outlives its connections to the SDK server.
 type link struct {
 	*net.TCPConn
-	reader    *orderedReader
-	forwarder *forwarder
-	address   string
-	host      hostMask
+	*port
+	arrivals arrivalReader
+	reader   *orderedReader
+	host     hostMask
 	// The last call was a unary one over HTTP/1.
 	mayPipeline atomic.Bool
 	// Holds a value while a call is connecting.
 	connecting chan struct{}
 	upstream   *upstream
 	// The run in which the game connected.
-	firstRun string
-	// Counts the failed and slow attempts to connect.
-	delays int
-	// The calls that may yet be sent or repeated, in their order of arrival.
-	queue     []*call
+	firstRun  string
+	queue     queue
+	hasCalled bool
 	calls     int
 	idleSince time.Time
 	isClosed  bool
@@ -62,25 +58,26 @@ type link struct {
 
 type linkListener struct {
 	net.Listener
-	forwarder *forwarder
-	address   string
+	port *port
 }
 
 func (listener linkListener) Accept() (net.Conn, error) {
 	for {
+		// Serves the last connection first. A batch of them would each need buffers and a stack at the same time.
+		runtime.Gosched()
 		game, err := listener.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		l := &link{
-			TCPConn:    game.(*net.TCPConn),
-			reader:     newOrderedReader(game),
-			forwarder:  listener.forwarder,
-			address:    listener.address,
-			connecting: make(chan struct{}, 1),
-			idleSince:  time.Now(),
+		l := &link{TCPConn: game.(*net.TCPConn), port: listener.port, connecting: make(chan struct{}, 1)}
+		if l.arrivals.raw, err = l.SyscallConn(); err != nil {
+			return nil, err
 		}
-		excess := listener.forwarder.add(l)
+		l.reader = newOrderedReader(&l.arrivals)
+		excess, isAdded := l.forwarder.add(l)
+		for ; !isAdded; excess, isAdded = l.forwarder.add(l) {
+			time.Sleep(firstCallTime / 20)
+		}
 		if excess != nil {
 			_ = excess.Close()
 		}
@@ -91,20 +88,27 @@ func (listener linkListener) Accept() (net.Conn, error) {
 }
 
 // add returns the link that has been idle longest if there are now too many, so that leaked connections lock no game out.
-func (f *forwarder) add(l *link) (excess *link) {
+// It adds nothing while only new links are idle.
+func (f *forwarder) add(l *link) (excess *link, isAdded bool) {
 	f.Lock()
 	defer f.Unlock()
-	l.firstRun = f.run
-	if f.links = append(f.links, l); len(f.links) <= maxConnections {
-		return nil
-	}
-	excess = l
-	for _, other := range f.links {
-		if other.calls == 0 && other.idleSince.Before(excess.idleSince) {
-			excess = other
+	l.firstRun, l.idleSince = f.run, time.Now()
+	if len(f.links) >= maxConnections {
+		excess = l
+		hasNew := false
+		for _, other := range f.links {
+			if !other.hasCalled && time.Since(other.idleSince) < firstCallTime {
+				hasNew = true
+			} else if other.calls == 0 && other.idleSince.Before(excess.idleSince) {
+				excess = other
+			}
+		}
+		if excess == l && hasNew {
+			return nil, false
 		}
 	}
-	return excess
+	f.links = append(f.links, l)
+	return excess, true
 }
 
 func (l *link) Close() error {
@@ -125,61 +129,31 @@ func (l *link) disconnectIfDone() {
 }
 
 // connect returns the connection to the SDK server, and opens one if necessary.
-func (l *link) connect(ctx context.Context, isGRPC bool) (*upstream, error) {
+func (l *link) connect(ctx context.Context, c *call) (*upstream, error) {
 	select {
 	case l.connecting <- struct{}{}:
 		defer func() { <-l.connecting }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if l.upstream.isUsable() {
-		return l.upstream, nil
+	l.forwarder.Lock()
+	u := l.upstream
+	l.forwarder.Unlock()
+	if u.isUsable() {
+		return u, nil
 	}
-	started := time.Now()
-	u, err := dial(ctx, l.address, isGRPC)
-	isSlow := time.Since(started) >= promptDial
+	u, err := c.open(ctx)
 	if err == nil {
-		err = u.askForRun(ctx)
+		l.forwarder.Lock()
+		defer l.forwarder.Unlock()
+		l.upstream = u
 	}
-
-	f := l.forwarder
-	f.Lock()
-	defer f.Unlock()
-	if err != nil || isSlow {
-		l.delays++
-	}
-	if err != nil {
-		if f.outage == nil && ctx.Err() == nil {
-			f.outage = time.AfterFunc(quietOutage, func() { log.Printf("cannot reach the node SDK server: %v", err) })
-		}
-		return nil, err
-	}
-	if f.outage != nil && !f.outage.Stop() {
-		log.Print("reached the node SDK server again")
-	}
-	f.outage, l.upstream = nil, u
-	if u.run != refusedCaller {
-		f.run = u.run
-	}
-	return u, nil
+	return u, err
 }
 
-// next returns the first call that is not under way on a usable connection. It needs the lock.
-func (l *link) next() *call {
-	for _, c := range l.queue {
-		if !c.sentOn.isUsable() {
-			return c
-		}
-	}
-	return nil
-}
-
-// wakeNext needs the lock.
-func (l *link) wakeNext() {
-	if c := l.next(); c != nil {
-		select {
-		case c.turn <- struct{}{}:
-		default:
-		}
+// handOn gives the connection to the SDK server to a link that needs one. It needs the lock.
+func (l *link) handOn(to *link) {
+	if l.upstream.isUsable() && !to.upstream.isUsable() && len(to.connecting) == 0 {
+		to.upstream, l.upstream = l.upstream, nil
 	}
 }

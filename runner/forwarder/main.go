@@ -38,11 +38,12 @@ func main() {
 	running, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	var shared forwarder
-	for _, port := range os.Args[2:] {
+	for _, number := range os.Args[2:] {
+		p := &port{forwarder: &shared, address: net.JoinHostPort(os.Args[1], number)}
 		for _, host := range []string{"127.0.0.1", "::1"} {
-			listener, err := net.Listen("tcp", net.JoinHostPort(host, port))
+			listener, err := listen(net.JoinHostPort(host, number))
 			if err == nil {
-				go func() { log.Fatal(shared.serve(listener, net.JoinHostPort(os.Args[1], port))) }()
+				go func() { log.Fatal(p.serve(listener)) }()
 			} else if host != "::1" { // Not every Pod has IPv6.
 				log.Print(err)
 				os.Exit(127)
@@ -52,10 +53,27 @@ func main() {
 	<-running.Done()
 }
 
+// listen is tuned for games that open a connection for each call. Each connection inherits the options.
+func listen(address string) (net.Listener, error) {
+	config := net.ListenConfig{
+		KeepAlive: -1,
+		Control: func(_, _ string, raw syscall.RawConn) error {
+			return raw.Control(func(fd uintptr) {
+				// For the arrivalReader.
+				_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_TIMESTAMPNS, 1)
+				// Wakes the forwarder once for a connection and its request.
+				_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_DEFER_ACCEPT, 1)
+			})
+		},
+	}
+	config.SetMultipathTCP(false)
+	return config.Listen(context.Background(), "tcp", address)
+}
+
 type linkKey struct{}
 
-// serve passes the listener's calls to the address, in the protocol that they arrive in.
-func (f *forwarder) serve(listener net.Listener, address string) error {
+// serve passes the listener's calls to the SDK server, in the protocol that they arrive in.
+func (p *port) serve(listener net.Listener) error {
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
@@ -73,7 +91,7 @@ func (f *forwarder) serve(listener net.Listener, address string) error {
 			return context.WithValue(ctx, linkKey{}, game)
 		},
 	}
-	return server.Serve(linkListener{listener, f, address})
+	return server.Serve(linkListener{listener, p})
 }
 
 func route(w http.ResponseWriter, r *http.Request) {
@@ -84,7 +102,7 @@ func route(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
 	case !c.isAdmitted:
 		err = errTooManyCalls
-	case path == "/agones.dev.sdk.SDK/Health", path == "/health" && r.ContentLength < 0:
+	case path == "/agones.dev.sdk.SDK/Health", path == healthPath && r.ContentLength < 0:
 		err = c.health()
 	case path == "/agones.dev.sdk.SDK/WatchGameServer", path == "/watch/gameserver" && !c.isWebSocket():
 		err = c.watch()

@@ -19,32 +19,54 @@ func (c *call) unary() error {
 	if err != nil {
 		return err
 	}
+	if !c.isGRPC() && c.r.Method == http.MethodPost && c.r.URL.Path == healthPath && isPing(body.bytes) {
+		return c.ping()
+	}
 	ctx, cancel := c.withDeadline(context.Background())
 	defer cancel()
-	holding, stopHolding := context.WithTimeoutCause(ctx, holdTimeout, errUnreachable)
-	defer stopHolding()
+	holding, stopHolding := context.WithCancelCause(ctx)
+	defer stopHolding(nil)
+	defer time.AfterFunc(holdTimeout, func() { stopHolding(errUnreachable) }).Stop()
+	c.stopHolding = stopHolding
+	switch {
+	case c.isGRPC() || c.isWebSocket():
+	case c.r.URL.Path == runnerPath:
+		// A report can stay open for a whole match. It may also end the run, and the next one waits for its connections to close.
+		c.link.closeSpares()
+	case c.isRepeatable():
+		c.borrows = true
+		c.moveTo(&c.link.reads)
+		c.link.dropExcessReads()
+	default:
+		c.moveTo(&c.link.writes)
+	}
 	return c.deliver(holding, func(u *upstream) error {
 		defer context.AfterFunc(c.r.Context(), func() { time.AfterFunc(lastCallTime, cancel) })()
-		response, err := c.send(ctx, u, bytes.NewReader(body.bytes))
-		if err == nil {
-			defer response.Body.Close()
-			if response.StatusCode == http.StatusSwitchingProtocols {
-				return c.relay(response)
-			}
-			err = c.respond(u, response)
-		}
-		if c.isRepeatable() && !c.hasResponded {
-			return c.retryIfLost(err)
-		}
-		return err
+		return c.exchange(ctx, u, body.bytes)
 	})
+}
+
+// exchange makes one attempt.
+func (c *call) exchange(ctx context.Context, u *upstream, body []byte) error {
+	response, err := c.send(ctx, u, bytes.NewReader(body))
+	if err == nil {
+		defer response.Body.Close()
+		if response.StatusCode == http.StatusSwitchingProtocols {
+			return c.relay(response)
+		}
+		err = c.respond(u, response)
+	}
+	if c.isRepeatable() && !c.hasResponded {
+		return c.retryIfLost(err)
+	}
+	return err
 }
 
 func (c *call) isRepeatable() bool {
 	if c.isGRPC() {
 		return strings.Contains(c.r.URL.Path, ".SDK/Get") || strings.HasSuffix(c.r.URL.Path, ".SDK/IsPlayerConnected")
 	}
-	return c.r.Method == http.MethodGet && !c.isWebSocket() || c.r.URL.Path == "/health"
+	return c.r.Method == http.MethodGet && !c.isWebSocket() || c.r.URL.Path == healthPath
 }
 
 func (c *call) readBody() (*buffer, error) {

@@ -13,6 +13,8 @@ import (
 // The protocol with the node SDK server, which src/sdkserver/node/forwarder-protocol.ts describes.
 const (
 	runPath       = "/stadion/run"
+	runnerPath    = "/stadion/runner"
+	healthPath    = "/health"
 	runHeader     = "Stadion-Run"
 	pingedHeader  = "Stadion-Pinged"
 	heldHeader    = "Stadion-Held-Ms"

@@ -4,78 +4,14 @@
  * @module-tag slow
  */
 import { once } from "node:events";
-import { createServer, request, type ServerResponse } from "node:http";
-import { createServer as createHttp2Server } from "node:http2";
-import type { Socket } from "node:net";
+import { request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { eventually } from "#tests/process-harness/eventually.ts";
+import { describe, expect, test } from "vitest";
 import { canRun } from "../games/runner-pod.ts";
-import { Forwarder, framed, SERVER_HOST, useForwarder } from "./forwarder.ts";
+import { Forwarder, framed, useForwarder } from "./forwarder.ts";
+import { type Call, hang, pause, refuse, STOPPING, serve, soon, succeed } from "./scripted-server.ts";
 
 const [OK, RESOURCE_EXHAUSTED, UNAVAILABLE] = [0, 8, 14];
-const STOPPING = "the SDK server is stopping";
-/** Time for the forwarder to notice what the test has done. */
-const pause = () => sleep(50);
-const soon = (check: () => unknown) => eventually(check, { every: 5 });
-
-interface Call {
-  /** The last part of the path. */
-  readonly name: string;
-  readonly isGrpc: boolean;
-  readonly wasPinged: boolean;
-  readonly response: ServerResponse;
-  body: string;
-}
-
-function succeed({ isGrpc, response }: Call) {
-  if (isGrpc) response.addTrailers({ "grpc-status": "0" });
-  response.end(isGrpc ? framed() : "{}");
-}
-
-function refuse({ isGrpc, response }: Call) {
-  if (isGrpc) response.writeHead(200, { "grpc-status": "14", "grpc-message": STOPPING }).end();
-  else response.writeHead(503).end(JSON.stringify({ code: 14, message: STOPPING }));
-}
-
-const hang = () => {};
-
-/** `handle` gets each complete request. Without `run`, the server acts like release 0.6.0. */
-async function serve(
-  { grpcPort, httpPort }: Forwarder,
-  run: string | undefined,
-  handle: (call: Call) => void = succeed,
-) {
-  const calls: Call[] = [];
-  const sockets: Socket[] = [];
-  const rest = createServer((incoming, response) => {
-    const { url = "", headers, httpVersionMajor } = incoming;
-    if (url === "/stadion/run")
-      return void (run ? response.writeHead(204, { "stadion-run": run }).end() : response.writeHead(404).end("{}"));
-    const name = url.split("/").at(-1)!;
-    const call = { name, isGrpc: httpVersionMajor === 2, wasPinged: !!headers["stadion-pinged"], response, body: "" };
-    calls.push(call);
-    incoming.on("data", (chunk) => (call.body += chunk)).on("end", () => handle(call));
-  }).listen(httpPort, SERVER_HOST);
-  const grpc = createHttp2Server({ maxSessionMemory: 1000 }, (...pair) =>
-    rest.emit("request" as string, ...pair),
-  ).listen(grpcPort, SERVER_HOST);
-  await Promise.all(
-    [rest, grpc].map((server) =>
-      once(
-        server.on("connection", (socket: Socket) => sockets.push(socket)),
-        "listening",
-      ),
-    ),
-  );
-  const kill = () => {
-    for (const server of [rest, grpc]) server.close();
-    for (const socket of sockets) socket.destroy();
-  };
-  onTestFinished(kill);
-  const received = (count: number) => soon(() => expect(calls).toHaveLength(count));
-  return { calls, sockets, kill, received, names: () => calls.map(({ name }) => name).sort() };
-}
 
 describe.runIf(canRun)("the forwarder", () => {
   useForwarder();

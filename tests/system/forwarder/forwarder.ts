@@ -11,8 +11,8 @@ import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Program } from "#tests/process-harness/program.ts";
 import { compileForwarder, compileRunner } from "../../../tools/images/runner.ts";
+import { SERVER_HOST } from "./node-with-game.ts";
 
-export const SERVER_HOST = "127.0.0.2";
 export const framed = (text = ""): Buffer => frame(Buffer.from(text));
 
 export let folder: string;

@@ -6,79 +6,23 @@
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
-import { PODS } from "#api/core/resources.ts";
-import { createClient } from "#kube/api-client.ts";
-import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
-import { httpsTransport } from "#kube/transport/transport-https.ts";
-import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
-import { buildPod } from "#rules/pod/pod.ts";
-import { systemClock as clock } from "#runtime/clock.ts";
-import { startEmbedded } from "#tests/kubernetes/rig/embedded.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Program } from "#tests/process-harness/program.ts";
 import { canRun } from "../games/runner-pod.ts";
-import { Forwarder, folder, SERVER_HOST, useForwarder } from "./forwarder.ts";
-
-const SET = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "set", uid: "1", controller: true };
+import { Forwarder, folder, useForwarder } from "./forwarder.ts";
+import { startNodeWithGame } from "./node-with-game.ts";
 
 async function nodeWithGame(spec: Partial<GameServerSpec>) {
-  const home = mkdtempSync(join(folder, "node-"));
-  const api = await startEmbedded(home, "1");
-  const transport = httpsTransport(await kubeconfigAccess(api.kubeconfig, { clock }));
-  onTestFinished(() => transport.close().then(() => api.stop()));
-  const client = createClient(transport);
-  const containers = [{ name: "game", image: "game", command: ["game"] }];
-  const created = await client.create(GAMESERVERS, {
-    apiVersion: "agones.dev/v1",
-    kind: "GameServer",
-    metadata: { name: "game", namespace: "default", annotations: { [SDK_SERVER_KEY]: "node" }, ownerReferences: [SET] },
-    spec: { ...spec, template: { spec: { nodeName: "here", containers } } },
-  });
-  const sidecar = { image: "sdk", requestsRateLimit: "0s" };
-  const pod = await client.create(
-    PODS,
-    buildPod(created, { gates: featureGates(), version: "1", sidecar, nodeSdkHost: () => SERVER_HOST }),
-  );
-  const setState = (state: string) =>
-    client.patch(GAMESERVERS, "default", "game", { type: "merge", patch: { status: { state, nodeName: "here" } } });
-  await setState("Scheduled");
-  const placed = await client.updateStatus(PODS, {
-    ...pod,
-    status: { phase: "Running", podIPs: [{ ip: "127.0.0.1" }] },
-  });
-  const running = { name: "game", image: "game", imageID: "", ready: true, restartCount: 0, state: { running: {} } };
-
   const forwarder = await Forwarder.start();
-  let server: Program;
-  const start = () => {
-    server = new Program(process.execPath, [
-      join(import.meta.dirname, "../../../dist/node-sdk-server.mjs"),
-      ...[
-        "--node-name=here",
-        `--state-dir=${home}`,
-        `--kubeconfig=${api.kubeconfig}`,
-        `--listen-address=${SERVER_HOST}`,
-      ],
-      ...[`--grpc-port=${forwarder.grpcPort}`, `--http-port=${forwarder.httpPort}`, "--health-port=0"],
-      "--calls-per-second=10000",
-    ]);
-    return server.prints(/is listening/);
-  };
-  const stop = async (signal: NodeJS.Signals) => {
-    server.signal(signal);
-    await server.ended;
-  };
-  onTestFinished(() => stop("SIGKILL"));
-  await start();
-  const startHealthChecks = () =>
-    client.updateStatus(PODS, { ...placed, status: { ...placed.status, containerStatuses: [running] } });
-  return { forwarder, start, stop, setState, startHealthChecks, get: () => client.get(GAMESERVERS, "default", "game") };
+  const node = await startNodeWithGame(mkdtempSync(join(folder, "node-")), forwarder, spec);
+  onTestFinished(() => node[Symbol.asyncDispose]());
+  await node.start();
+  return { forwarder, ...node };
 }
 
 describe.runIf(canRun)("behind the forwarder", () => {
@@ -127,6 +71,39 @@ describe.runIf(canRun)("behind the forwarder", () => {
     expect(status?.counters?.kills?.count).toBeGreaterThanOrEqual(acknowledged);
     expect(status?.counters?.kills?.count).toBeLessThanOrEqual(results.length);
     expect(game.isRunning).toBe(true);
+  });
+
+  test("a game that pings over REST on every frame frees its seats in a restart, and is Unhealthy once it hangs", async () => {
+    const { forwarder, ...node } = await nodeWithGame({
+      health: { initialDelaySeconds: 1, periodSeconds: 1, failureThreshold: 3 },
+      lists: { players: { capacity: 10n, values: [] } },
+    });
+    const post = async (path: string, body = {}) => {
+      const response = await forwarder.rest(`POST ${path}`, JSON.stringify(body));
+      await response.text();
+      return response.status;
+    };
+    const calls: Promise<number>[] = [];
+    const frames = setInterval(() => calls.push(post("/health")), 16);
+    onTestFinished(() => clearInterval(frames));
+    await node.startHealthChecks();
+    await sleep(5000);
+    await node.stop("SIGTERM");
+    for (const [call, players] of [
+      ["addValue", "abcdefg"],
+      ["removeValue", "abcdef"],
+    ] as const)
+      for (const value of players) {
+        calls.push(post(`/v1beta1/lists/players:${call}`, { value }));
+        await sleep(100);
+      }
+    await node.start();
+    expect(new Set(await Promise.all(calls))).toEqual(new Set([200]));
+    await eventually(async () =>
+      expect((await node.get()).status).toMatchObject({ state: "Scheduled", lists: { players: { values: ["g"] } } }),
+    );
+    clearInterval(frames);
+    await eventually(async () => expect((await node.get()).status?.state).toBe("Unhealthy"));
   });
 
   test("a Ready() that was held undoes no allocation from the outage, but ends an earlier match", async () => {
