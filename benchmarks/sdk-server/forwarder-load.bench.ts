@@ -1,8 +1,8 @@
 /**
  * The forwarder with the limits that it has beside a game with limits, 30m of CPU and 16 MiB, in front of a real node SDK server.
- * Needs Go, and root on Linux. It takes about five minutes. `--baseline` also measures another checkout's forwarder.
+ * Needs Go, and root on Linux. It takes about six minutes. `--baseline` also measures another checkout's forwarder.
  *
- * In each phase of `LOADS`, a player also joins every second, and the node SDK server restarts if the load has an outage.
+ * In each phase of `LOADS`, a player also joins every second. After a few seconds, the node SDK server is stopped for a time.
  * - `PHASE-cpu`: CPU time for each second before the outage, against the limit.
  * - `PHASE-backlog`: time from the outage's end until the last slow call has ended, against 10 s. A slow call takes over a second.
  * - `PHASE-lost-joins`: players who are not stored 15 s after the outage, against all who have joined.
@@ -46,6 +46,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   "pings-10": { rates: { ping: 10 }, outageSeconds: 13 },
   "polls-10": { rates: { poll: 10, ping: 1 }, outageSeconds: 13 },
   "grpc-polls-10": { rates: { grpcPoll: 10, ping: 1 }, outageSeconds: 13 },
+  "labels-5": { rates: { label: 5, ping: 1 }, outageSeconds: 13 },
   "pings-and-polls": { rates: { ping: 60, poll: 10 }, outageSeconds: 20 },
 };
 const CEILING_RATES: Rates = { ping: 60, poll: 20, grpcPoll: 20, label: 10 };
