@@ -13,7 +13,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -131,7 +130,8 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 	interrupted, _ := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	terminating, forgetQuit := signal.NotifyContext(interrupted, syscall.SIGQUIT)
 	temporary := filepath.Join(filepath.Dir(self), "tmp")
-	if err := emptyFolder(temporary); err != nil {
+	// A mount point at the start is a volume of the Pod. It rules out only a second run.
+	if err := emptyFolder(temporary); err != nil && !errors.Is(err, errMountPoint) {
 		return err
 	}
 	applyDefaults(command, append(os.Environ(), defaultPrefix+"TMPDIR="+temporary))
@@ -205,21 +205,4 @@ func applyDefaults(command, environment []string) {
 			_ = os.Setenv(name, expand(value))
 		}
 	}
-}
-
-// emptyFolder replaces the folder with an empty one that any user can write to, like /tmp.
-func emptyFolder(folder string) error {
-	if os.RemoveAll(folder) != nil {
-		// The game has made a folder read-only. WalkDir visits a folder before it reads it, and follows no link.
-		_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.IsDir() {
-				_ = os.Chmod(path, 0o700)
-			}
-			return nil
-		})
-		if err := os.RemoveAll(folder); err != nil {
-			return err
-		}
-	}
-	return errors.Join(os.Mkdir(folder, 0o700), os.Chmod(folder, 0o777|fs.ModeSticky))
 }

@@ -1,4 +1,3 @@
-import { rm } from "node:fs/promises";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
 import { createAgentClient } from "#cluster/node/agent-client.ts";
@@ -18,6 +17,7 @@ import { allocate, apply, callMatches, createToken, waitForFleet } from "./opera
 import { BOOLEAN, COMMAND, check, checkOptions, OBJECT, TEXT } from "./parameters.ts";
 import { reservePortBlock } from "./port-block.ts";
 import type { HostRequest, HostResponse } from "./protocol.ts";
+import { removeDataFolder } from "./remove-data-folder.ts";
 import type { ClusterEndpoints, StartOptions } from "./types.ts";
 
 export interface ClusterHostOptions {
@@ -59,7 +59,7 @@ export class ClusterHost {
     this.#stopping.abort();
     await this.#starting?.catch(() => {});
     await this.#cluster?.stop();
-    await rm(this.#options.dataDir, { recursive: true, force: true, maxRetries: 5 });
+    await removeDataFolder(this.#options.dataDir);
   }
 
   async #start(options: unknown): Promise<ClusterEndpoints> {

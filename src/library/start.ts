@@ -1,6 +1,6 @@
 /** Runs in the caller's process, so it may use only what Node.js 20 has. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtemp, realpath, rm } from "node:fs/promises";
+import { mkdtemp, realpath } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,6 +10,7 @@ import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/
 import { messageOf } from "../runtime/describe-error.ts";
 import type { EndMatchResult, Match } from "./match-types.ts";
 import { decode, encode, type HostRequest, type HostResponse } from "./protocol.ts";
+import { removeDataFolder } from "./remove-data-folder.ts";
 import type { ClusterEndpoints, LocalCluster, StartOptions } from "./types.ts";
 
 /** The data folder holds Unix sockets, whose paths are limited to about 100 bytes. */
@@ -30,7 +31,8 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
   const stop = async (): Promise<void> => {
     await host.stop();
     // The host deletes it, unless the host was killed.
-    await rm(dataDir, { recursive: true, force: true, maxRetries: 5 });
+    const mounted = await removeDataFolder(dataDir);
+    if (mounted) process.emitWarning(mounted);
   };
   try {
     return {

@@ -1,24 +1,11 @@
 /**
- * Lists, copies and deletes a tree of files without following its links. Unlike `fs.cp` and `fs.rm`, these functions never
+ * Lists and copies a tree of files without following its links. Unlike `fs.cp`, these functions never
  * occupy all four of Node.js' I/O threads. A game's SDK call needs one to write the agent's journal.
  */
 import { constants, type Stats } from "node:fs";
-import {
-  chmod,
-  copyFile,
-  lchown,
-  lstat,
-  mkdir,
-  readdir,
-  readlink,
-  rm,
-  rmdir,
-  statfs,
-  symlink,
-  unlink,
-  utimes,
-} from "node:fs/promises";
+import { copyFile, lchown, lstat, mkdir, readdir, readlink, rm, statfs, symlink, utimes } from "node:fs/promises";
 import { isAbsolute, join, relative, resolve, sep } from "node:path";
+import { removeTree } from "./remove-tree.ts";
 import { Semaphore } from "./semaphore.ts";
 
 export interface TreeEntry extends Pick<Stats, "mode" | "size" | "mtimeMs" | "ctimeMs"> {
@@ -64,7 +51,13 @@ export async function listTree(root: string, skips?: (path: string) => boolean):
     for (const name of (await readdir(join(root, folder))).sort()) {
       const file = join(root, folder, name);
       if (skips?.(file)) continue;
-      const stats = await lstat(file);
+      const stats = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
+        // Node.js has replaced the bytes that it could not decode.
+        if (cause.code !== "ENOENT" || !name.includes("\uFFFD")) throw cause;
+        throw new Error(`file names must be UTF-8, but ${JSON.stringify(join(folder, name))} is not. Rename it`, {
+          cause,
+        });
+      });
       const entry = { path: join(folder, name), mode: stats.mode & 0o777, size: 0, mtimeMs: 0, ctimeMs: 0 };
       if (stats.isFile())
         entries.push({ ...entry, kind: "file", size: stats.size, mtimeMs: stats.mtimeMs, ctimeMs: stats.ctimeMs });
@@ -144,19 +137,4 @@ async function inThreads<T>(items: readonly T[], task: (item: T) => Promise<void
   };
   await Promise.all(Array.from({ length: THREADS }, () => work().catch((error: unknown) => failed.abort(error))));
   failed.signal.throwIfAborted();
-}
-
-/** Deletes a file, a link or a folder, even a read-only one. The path need not exist. */
-export async function removeTree(path: string | Buffer): Promise<void> {
-  try {
-    const stats = await lstat(path);
-    if (!stats.isDirectory()) return await unlink(path);
-    if ((stats.mode & 0o700) !== 0o700) await chmod(path, 0o700);
-    // As bytes, because a game may have used a name that is not UTF-8.
-    for (const name of await readdir(path, "buffer"))
-      await removeTree(Buffer.concat([Buffer.from(path), Buffer.from(sep), name]));
-    await rmdir(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-  }
 }

@@ -117,8 +117,10 @@ class ProcessNodeAgent implements NodeAgent {
   async run(signal: AbortSignal): Promise<void> {
     const { stateFolder, clock, log } = this.#options;
     try {
-      const folder = await openStateFolder(stateFolder, (file, error) =>
-        log.error({ file, error }, "Skipping corrupt pod state"),
+      const folder = await openStateFolder(
+        stateFolder,
+        (file, error) => log.error({ file, error }, "Skipping corrupt pod state"),
+        (error) => log.warn({ error }, "Leaving a mount point in the files of a deleted pod"),
       );
       const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, clock, log });
       const endedMatches = new EndedLogs({ path: join(folder.path, "matches"), folder, clock, log });

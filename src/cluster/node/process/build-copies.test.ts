@@ -12,7 +12,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { copyTree, listTree, NoRoomError, removeTree } from "#runtime/file-tree.ts";
+import { copyTree, listTree, NoRoomError } from "#runtime/file-tree.ts";
+import { removeTree } from "#runtime/remove-tree.ts";
 import { BuildCopies } from "./build-copies.ts";
 
 function setUp() {

@@ -3,7 +3,8 @@ import { existsSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "#runtime/describe-error.ts";
-import { type CopyOptions, copyTree, listTree, NoRoomError, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { type CopyOptions, copyTree, listTree, NoRoomError, type TreeEntry } from "#runtime/file-tree.ts";
+import { removeTree } from "#runtime/remove-tree.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
 import { ContainerConfigError } from "../environment/downward-api.ts";
 

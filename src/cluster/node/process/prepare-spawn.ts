@@ -7,6 +7,7 @@ import { isSupervised } from "#api/core/supervision.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import type { Reader } from "#kube/client.ts";
 import { interpreterName, isProgramPath, programFile } from "#runtime/program-path.ts";
+import { MountPointError } from "#runtime/remove-tree.ts";
 import type { StartRequest } from "../container-runtime.ts";
 import { containerEnvironment, type Environment, portEnvironment } from "../environment/container-environment.ts";
 import type { NodeFacts } from "../environment/downward-api.ts";
@@ -59,7 +60,7 @@ export async function prepareSpawn(
   const workingDirectory = await workingDirectoryOf(container, files, warn);
   const temporary =
     isSupervised(pod, container.name) &&
-    (await folder.makeTemporaryFolder(uid, container.name, workingDirectory, podGroup));
+    (await folder.makeTemporaryFolder(uid, container.name, workingDirectory, podGroup).catch(endIfMounted));
   const overrides = request.environment;
   const folderOf = (volume: string): string => folder.volumeFolder(uid, volume, podGroup);
   const defaults = {
@@ -92,6 +93,11 @@ export async function prepareSpawn(
     user,
     stdin,
   };
+}
+
+/** As with the runner, the container ends, so that its server gets a new Pod. Other errors are retried. */
+function endIfMounted(cause: unknown): never {
+  throw cause instanceof MountPointError ? new CommandError(`cannot empty TMPDIR: ${cause.message}`, { cause }) : cause;
 }
 
 const needsTmuxFolder = ({ TMUX_TMPDIR, PATH = "" }: Environment): boolean =>

@@ -16,7 +16,7 @@ import {
 } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { removeTree } from "#runtime/file-tree.ts";
+import { removeTree } from "#runtime/remove-tree.ts";
 
 export function canShareFolders(): boolean {
   try {

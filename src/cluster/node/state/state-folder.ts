@@ -24,7 +24,7 @@
 import { chmod, mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
-import { removeTree } from "#runtime/file-tree.ts";
+import { MountPointError, removeTree } from "#runtime/remove-tree.ts";
 import type { Termination } from "../pod/decide-restart.ts";
 import {
   contextFileOf,
@@ -101,12 +101,19 @@ export async function readHandlerStates(
   });
 }
 
-export async function openStateFolder(folder: string, onDamaged: OnDamaged = () => {}): Promise<StateFolder> {
+/** Told about the files of a deleted pod that remain. The next agent tries again. */
+type OnMounted = (error: MountPointError) => void;
+
+export async function openStateFolder(
+  folder: string,
+  onDamaged: OnDamaged = () => {},
+  onMounted?: OnMounted,
+): Promise<StateFolder> {
   const pods = join(folder, "pods");
   await mkdir(pods, { recursive: true, mode: 0o700 });
   const path = await realpath(folder);
   const journal = await StateJournal.open(join(path, "state"), onDamaged);
-  return new StateFolder(path, journal, await readdir(pods));
+  return new StateFolder(path, journal, await readdir(pods), onMounted);
 }
 
 export class StateFolder implements PodStore {
@@ -117,8 +124,10 @@ export class StateFolder implements PodStore {
   /** Pods whose files the next sweep removes. */
   #leaving = new Set<string>();
   readonly #sweeps = new Rounds(() => this.#sweep());
+  readonly #onMounted: OnMounted | undefined;
 
-  constructor(path: string, journal: StateJournal, files: readonly string[]) {
+  constructor(path: string, journal: StateJournal, files: readonly string[], onMounted?: OnMounted) {
+    this.#onMounted = onMounted;
     this.path = path;
     this.#journal = journal;
     this.#known = new Set([...files, ...journal.keys()].map(uidOf));
@@ -175,7 +184,7 @@ export class StateFolder implements PodStore {
   /** For a stop that ends all containers: nothing stays outside the state folder, which may never be opened again. */
   async removeSharedFolders(): Promise<void> {
     for (const uid of this.#known)
-      for (const link of [SHARED_LINK, TEMPORARY_LINK]) await removeSharedFolder(join(this.#pods, uid + link));
+      for (const link of [SHARED_LINK, TEMPORARY_LINK]) await this.#removeEntry(uid + link);
   }
 
   async list(): Promise<readonly string[]> {
@@ -221,10 +230,15 @@ export class StateFolder implements PodStore {
   async #sweep(): Promise<void> {
     const uids = this.#leaving;
     this.#leaving = new Set();
-    for (const name of await readdir(this.#pods)) {
-      if (!uids.has(uidOf(name))) continue;
-      if (name.endsWith(SHARED_LINK)) await removeSharedFolder(join(this.#pods, name));
-      else await removeTree(join(this.#pods, name));
+    for (const name of await readdir(this.#pods)) if (uids.has(uidOf(name))) await this.#removeEntry(name);
+  }
+
+  async #removeEntry(name: string): Promise<void> {
+    try {
+      await (name.endsWith(SHARED_LINK) ? removeSharedFolder : removeTree)(join(this.#pods, name));
+    } catch (error) {
+      if (!(error instanceof MountPointError)) throw error;
+      this.#onMounted?.(error);
     }
   }
 

@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { constants, existsSync, statSync } from "node:fs";
 import { access, chmod, mkdir, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { MountPointError, removeTree } from "#runtime/remove-tree.ts";
 import { makeSharedFolder, removeSharedFolder } from "./shared-folder.ts";
 
 interface Folders {
@@ -19,7 +20,7 @@ interface Folders {
   readonly record: string;
 }
 
-/** Creates or empties a game's TMPDIR, and returns its path. */
+/** Creates or empties a game's TMPDIR, and returns its path. Rejects with `MountPointError` if the last run has left one. */
 export async function placeTemporaryFolder({ shared, game, state, record }: Folders, group?: number): Promise<string> {
   const plain = join(shared, "tmp");
   // A pod keeps its path, because what its postStart hook has started outlasts a run.
@@ -35,7 +36,8 @@ export async function placeTemporaryFolder({ shared, game, state, record }: Fold
     await rm(link, { force: true });
     await symlink(target, link);
     return await emptyFolder(join(link, "t"));
-  } catch {
+  } catch (error) {
+    if (error instanceof MountPointError) throw error;
     // Most games rename nothing, so this must not prevent a start.
     await removeSharedFolder(record).catch(() => {});
     return emptyFolder(plain);
@@ -44,7 +46,7 @@ export async function placeTemporaryFolder({ shared, game, state, record }: Fold
 
 /** Replaces a folder with an empty one, and returns its path. */
 export async function emptyFolder(folder: string): Promise<string> {
-  await rm(folder, { recursive: true, force: true });
+  await removeTree(folder);
   await mkdir(folder);
   // As in a Pod, for a script that changes its user. The parent folder limits access.
   await chmod(folder, 0o1777);
