@@ -14,6 +14,10 @@ export function dockerFileNames(folder: string, fleet: string): readonly [docker
     : ["Dockerfile", ".dockerignore"];
 }
 
+/** Even in JSON form, COPY first expands quotes and variables, and then wildcards. */
+const literalSource = (path: string): string =>
+  path.replace(/[[*?\\]/g, (special) => (special === "\\" ? "[\\\\]" : `[${special}]`)).replace(/['"$\\]/g, "\\$&");
+
 /** It runs no command, so any machine can build it for any architecture. `folder` has the game, as `./NAME`. */
 export const dockerfile = (base: string, folder: string): string => `FROM ${base}
 # Install what the game needs here, for example:
@@ -21,7 +25,7 @@ export const dockerfile = (base: string, folder: string): string => `FROM ${base
 
 # The game runs as "nobody", and can write to its own folder. Its command is in the manifest.
 # --chmod needs Docker with Buildx (BuildKit), or Podman.
-COPY --chown=65534:0 --chmod=775 ${folder === "./" ? ". /game" : JSON.stringify([folder, "/game"])}
+COPY --chown=65534:0 --chmod=775 ${folder === "./" ? ". /game" : JSON.stringify([literalSource(folder), "/game"])}
 WORKDIR /game
 ENV HOME=/game SHELL=/bin/sh
 USER 65534:65534

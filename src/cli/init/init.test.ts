@@ -40,6 +40,16 @@ test("arguments keep their text, and paths in the folder become relative", async
   expect(await writtenCommand()).toEqual(["./game", "--log=./new.log", "./maps/", ...words]);
 });
 
+test.skipIf(process.platform === "win32")("the Dockerfile copies a folder whatever its name is", async () => {
+  const { run } = await inGameFolder();
+  const name = `Bob's "$x" [a]*?`;
+  mkdirSync(name);
+  renameSync("game", join(name, "game"));
+  expect((await run(["init", "a", `--copy=${name}`, "--", "./game"])).code).toBe(0);
+  const [source] = JSON.parse(/^COPY .*?(\[.*)/m.exec(readFileSync("Dockerfile", "utf8"))?.[1] ?? "");
+  expect(source).toBe(String.raw`./Bob\'s \"\$x\" [[]a][*][?]`);
+});
+
 test("init says what would not run in the image", async () => {
   const { run } = await inGameFolder();
   const notes = async (command: string) => (await run(`init a --image a:1 -f - -- ${command} $(PORT)`)).err;
