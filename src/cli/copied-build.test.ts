@@ -1,11 +1,14 @@
 /** Snapshots, from the commands that take them to the collector that deletes them. */
 import { spawnSync } from "node:child_process";
 import {
+  closeSync,
   existsSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   readlinkSync,
+  renameSync,
   rmSync,
   symlinkSync,
   utimesSync,
@@ -17,6 +20,7 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { collectSnapshots } from "#local/control-plane/snapshot-collector.ts";
 import { imagesOf, loadImages } from "#operations/images.ts";
 import { scanBuild, snapshotFolder, snapshotsFolder } from "#operations/snapshots/store.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
 
@@ -115,6 +119,107 @@ test("an undo to a build without the link to the saves needs --force", async () 
   expect((await run("rollout undo arena --to-revision 2")).code).toBe(0);
 });
 
+/** Releases a build with the link `build/save`, and then one without it. */
+async function dropLink(before: () => void, meanwhile: () => void = () => {}, target = "../save") {
+  const { release } = await setUp();
+  before();
+  symlinkSync(target, "build/save");
+  await release();
+  meanwhile();
+  rmSync("build/save");
+  return release();
+}
+
+const REFUSED = { code: 1, err: expect.stringContaining("build/save is no longer a link") };
+/** No server becomes Ready here, so a release that is accepted times out. */
+const ACCEPTED = 5;
+const WARNED = { code: ACCEPTED, err: expect.stringContaining("no longer has a link out of its folder at save.") };
+const nothing = () => {};
+/** The API server has a fake clock, so file times are set relative to it. */
+const writeAt = (offsetMs: number) => () => {
+  const time = new Date(new FakeClock().now() + offsetMs);
+  writeFileSync("save", "");
+  utimesSync("save", time, time);
+};
+const [create, write] = [writeAt(-1000), writeAt(500)];
+const hold = (flags: string) => () => {
+  const file = openSync("save", flags);
+  onTestFinished(() => closeSync(file));
+};
+
+test.for([
+  ["a file that has been written", create, write, REFUSED],
+  ["a file that the game has created", nothing, write, REFUSED],
+  ["a folder that the game has created", nothing, () => mkdirSync("save"), REFUSED],
+  ["a folder that is away", () => mkdirSync("save"), () => renameSync("save", "away"), REFUSED],
+  ["a file that is open for writing", create, hold("r+"), process.platform === "linux" ? REFUSED : WARNED],
+  ["a file that is only read", create, hold("r"), WARNED],
+  ["nothing", nothing, nothing, WARNED],
+] as const)("dropping a link to %s", async ([, before, meanwhile, result]) => {
+  expect(await dropLink(before, meanwhile)).toMatchObject(result);
+});
+
+test.for(["/dev/null", "/dev/stdout"])("dropping a link to %s loses no save", async (target) => {
+  expect(await dropLink(nothing, nothing, target)).toMatchObject(WARNED);
+});
+
+test("every link is guarded, and a release may add links or reach them in another way", async () => {
+  const { release } = await setUp();
+  for (const folder of ["world", "mods", "build/mods"]) mkdirSync(folder);
+  const addMod = (name: string) => {
+    mkdirSync(`mods/${name}`);
+    symlinkSync(`../../mods/${name}`, `build/mods/${name}`);
+  };
+  for (let number = 0; number < 60; number++) addMod(`mod-${number}`);
+  symlinkSync("../world", "build/world");
+  await release();
+  const accepted = { code: ACCEPTED, err: expect.not.stringContaining("Warning") };
+  addMod("a-new-mod");
+  expect(await release()).toMatchObject(accepted);
+  renameSync("build/world", "build/zone");
+  expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("build/world is no longer a link") });
+  symlinkSync("zone", "build/world");
+  rmSync("build/mods", { recursive: true });
+  symlinkSync("../mods", "build/mods");
+  expect(await release()).toMatchObject(accepted);
+  rmSync("build/zone");
+  symlinkSync("../mods", "build/zone");
+  expect(await release()).toMatchObject({ code: ACCEPTED, err: expect.stringMatching(/world leads to \S+mods instead of/) });
+});
+
+test("an undo and an apply guard a linked file too", async () => {
+  const { run, client, fleet } = await setUp();
+  await run("init arena --image arena:1 --replicas 1 --copy build -- ./game");
+  const apply = async (number: number) => {
+    edit(`arena:${number - 1}`, `arena:${number}`);
+    const result = await run("apply -f fleet.yaml");
+    if (result.code === 0) await recordRevision(client, await fleet(), number);
+    return result;
+  };
+  await apply(1);
+  symlinkSync("../save", "build/save");
+  await apply(2);
+  write();
+  rmSync("build/save");
+  expect(await apply(3)).toMatchObject(REFUSED);
+  expect(await run("rollout undo arena")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("save is not a link"),
+  });
+});
+
+test("run and undo warn of a script that starts code in the original folder", async () => {
+  const { release, run, client, fleet, home } = await setUp();
+  const warning = expect.stringContaining(`game loads code from ${home}/build itself`);
+  writeFileSync("build/game", `#!/bin/sh\ncd "${home}/build"\n`);
+  expect(await release()).toMatchObject({ code: ACCEPTED, err: warning });
+  await recordRevision(client, await fleet(), 1);
+  writeFileSync("build/game", "#!/bin/sh\n");
+  expect((await release()).err).not.toContain("Warning");
+  await recordRevision(client, await fleet(), 2);
+  expect(await run("rollout undo arena")).toMatchObject({ code: 0, err: warning });
+});
+
 test("an older agent is given no copied build, and could not start in one", async () => {
   const { release, agent, mapping } = await setUp();
   await release();
@@ -149,15 +254,81 @@ test("a snapshot is kept while a revision or a server uses it", async () => {
 });
 
 test("the collector deletes what a killed command left, and nothing through a link", async () => {
-  const { store, home, collect } = await setUp();
+  const { store, home, collect, release, run } = await setUp();
   const [killed = "", running = ""] = [spawnSync("true").pid, process.pid].map(
     (pid) => `partial-${pid}-${crypto.randomUUID()}`,
   );
   for (const name of [killed, running, "notes"]) mkdirSync(join(store, name), { recursive: true });
-  for (const link of [`${killed}/saves`, "a".repeat(32)]) symlinkSync(join(home, "build"), join(store, link));
+  await release();
+  const [id = ""] = readdirSync(store).filter((name) => name.length === 32);
+  await run("delete fleet arena");
+  rmSync(join(store, id), { recursive: true });
+  for (const link of [`${killed}/saves`, id]) symlinkSync(join(home, "build"), join(store, link));
   await collect();
   expect(readdirSync(store)).toEqual(["notes", running]);
   expect(readdirSync("build")).toEqual(["game", "map"]);
+});
+
+test("the collector leaves snapshots that are put back before their backup is restored", async () => {
+  const [old, fresh] = [await setUp(), await setUp()];
+  await old.release();
+  renameSync(old.store, fresh.store);
+  await fresh.collect();
+  expect(fresh.maps()).toEqual(["one"]);
+  writeFileSync("build/map", "trial");
+  await fresh.release();
+  await fresh.run("delete fleet arena");
+  await fresh.collect();
+  expect(fresh.maps()).toEqual(["one"]);
+});
+
+test("the collector takes over the snapshots of a backup, or of version 0.7.0", async () => {
+  const { release, run, dataDir, maps, collect } = await setUp();
+  await release();
+  rmSync(join(dataDir, "snapshot-claims"), { recursive: true });
+  await collect();
+  await run("delete fleet arena");
+  await collect();
+  expect(maps()).toEqual([]);
+});
+
+test.for(["a third place", "the first"])(
+  "of two clusters with their snapshots in %s, the last user deletes one",
+  async (place) => {
+    const [first, second] = [await setUp(), await setUp()];
+    const shared = place === "the first" ? first.store : join(first.home, "disk");
+    mkdirSync(shared);
+    for (const { store } of [first, second]) if (store !== shared) symlinkSync(shared, store);
+    const builds = () => readdirSync(shared).filter((name) => !name.startsWith(".")).length;
+    for (const order of [
+      [first, second],
+      [second, first],
+    ]) {
+      for (const { release } of order) await release();
+      for (const { run } of order) {
+        expect(builds()).toBe(1);
+        await run("delete fleet arena");
+        for (const { collect } of order) expect(await collect()).toEqual([]);
+      }
+      expect(builds()).toBe(0);
+    }
+  },
+);
+
+test("a link keeps its target if that has .. after another link", async () => {
+  const { home, dataDir } = await setUp();
+  for (const folder of ["disk/game", "disk/saves", "old-saves"]) mkdirSync(folder, { recursive: true });
+  symlinkSync("disk/game", "game");
+  for (const name of ["old-saves", "saves"]) symlinkSync(`${home}/game/../${name}`, `build/${name}`);
+  const { entries } = await scanBuild(join(home, "build"), { dataDir });
+  // The first one works only in a copy, as it did in version 0.7.0.
+  expect(entries.flatMap(({ target }) => target ?? [])).toEqual([`${home}/old-saves`, `${home}/disk/saves`]);
+});
+
+test.runIf(process.platform === "linux")("a file name that is not UTF-8 is refused with that reason", async () => {
+  const { release } = await setUp();
+  writeFileSync(Buffer.from("build/caf\xe9.map", "latin1"), "");
+  expect(await release()).toMatchObject({ code: 1, err: expect.stringMatching(/must be UTF-8, but "caf.\.map"/) });
 });
 
 test("an undo refuses a missing snapshot, and the same build brings one back without a rollout", async () => {

@@ -124,7 +124,7 @@ export async function mapLocalFolder(
     await options.beforeCopy?.();
     await mapSnapshot(
       client,
-      { game, folder: cwd, problem, released, running },
+      { game, folder: cwd, problem, released, fleet: before, running },
       { ...options, dataDir, manifest: file },
     );
     return image;

@@ -14,8 +14,9 @@ import {
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
 import { gameOf, imagesOf } from "./images.ts";
-import { lostLink } from "./snapshots/paths.ts";
-import { hasSnapshot, snapshotsFolder } from "./snapshots/store.ts";
+import { changedLinks } from "./snapshots/links.ts";
+import { originalCodeWarnings } from "./snapshots/original-code.ts";
+import { readSnapshot, snapshotsFolder } from "./snapshots/store.ts";
 
 /** For each revision, the files that have changed since `stadion run` released it. */
 export async function overwrittenFiles(map: ImageMap, revisions: readonly Revision[]): Promise<string[][]> {
@@ -45,9 +46,13 @@ export async function lostBuild(
   target: Revision,
   dataDir: string | undefined,
 ): Promise<LostBuild | undefined> {
-  const mapped = mappedCommand(map, gameOf(target.template).image ?? "");
+  const { image = "", command = [], args = [] } = gameOf(target.template);
+  const mapped = mappedCommand(map, image);
   const running = mappedCommand(map, gameOf(fleet.spec.template).image ?? "");
-  if (mapped?.snapshot) return snapshotProblem(target.number, mapped.snapshot, running?.snapshot, dataDir);
+  if (mapped?.snapshot) {
+    const copied = { ...target, snapshot: mapped.snapshot, command: [...mapped.command, ...command, ...args] };
+    return dataDir === undefined ? undefined : snapshotProblem(copied, fleet, running?.snapshot, dataDir);
+  }
   const build = recordedBuild(mapped);
   const files = changedFiles(build, await readBuild(Object.keys(build)));
   if (files.length > 0)
@@ -65,29 +70,40 @@ export async function lostBuild(
   };
 }
 
-function snapshotProblem(
-  revision: number,
-  snapshot: Snapshot,
+interface CopiedRevision {
+  readonly number: number;
+  readonly snapshot: Snapshot;
+  readonly command: readonly string[];
+}
+
+async function snapshotProblem(
+  { number, snapshot, command }: CopiedRevision,
+  fleet: Fleet,
   running: Snapshot | undefined,
-  dataDir: string | undefined,
-): LostBuild | undefined {
-  if (dataDir && !hasSnapshot(dataDir, snapshot))
+  dataDir: string,
+): Promise<LostBuild | undefined> {
+  const files = await readSnapshot(dataDir, snapshot);
+  if (!files)
     return {
-      message: `the snapshot of revision ${revision} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
+      message: `the snapshot of revision ${number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
       needsForce: true,
     };
-  if (!running)
-    return {
-      message: `revision ${revision} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
-      needsForce: false,
-    };
-  const link = lostLink(running, snapshot);
-  if (!link) return undefined;
-  return {
-    message: `in revision ${revision}, ${link} is not a link out of the build, so whatever the game saves there is lost`,
-    needsForce: true,
-    remedy: "Release that build again with the link",
-  };
+  const { lost, warnings } = running
+    ? changedLinks({ fleet, snapshot: running, files: await readSnapshot(dataDir, running) }, files.entries)
+    : {
+        warnings: [
+          `revision ${number} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
+        ],
+      };
+  const messages = [
+    ...warnings,
+    ...(await originalCodeWarnings(snapshot.source, files, command)).map((text) => `in revision ${number}, ${text}`),
+    ...(lost
+      ? [`in revision ${number}, ${lost} is not a link out of the build, so whatever the game saves there is lost`]
+      : []),
+  ];
+  if (messages.length === 0) return undefined;
+  return { message: messages.join(". Also, "), needsForce: !!lost, remedy: "Release that build again with the link" };
 }
 
 /** Where and how a template's game starts. Undefined if its image is not mapped to a folder. */

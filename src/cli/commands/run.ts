@@ -20,7 +20,7 @@ import { changeImages, imagesOf } from "#operations/images.ts";
 import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
-import { requireLinks } from "#operations/snapshots/paths.ts";
+import { checkRelease } from "#operations/snapshots/check-release.ts";
 import { scanBuild } from "#operations/snapshots/store.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -138,7 +138,8 @@ async function run(
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
-    if (build) requireLinks(previous?.snapshot, build.snapshot);
+    const release = { dataDir: session.dataDir, command: gameCommand, fleet: before, running: previous?.snapshot };
+    for (const warning of build ? await checkRelease(build, release) : []) terminal.err(`Warning: ${warning}`);
     await build?.keep();
     await changeImages(client, (map) => ({ ...map, ...mappings }));
     const applied = await applyManifest(transport, wanted, options.namespace, resources, { changeCause });

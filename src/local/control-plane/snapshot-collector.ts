@@ -3,9 +3,10 @@
 import { mappedCommand } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { loadImages } from "#operations/images.ts";
-import { pruneSnapshots } from "#operations/snapshots/store.ts";
+import { pruneSnapshots } from "#operations/snapshots/prune.ts";
 import { serverImages, usedImages } from "#operations/used-images.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 
@@ -16,29 +17,34 @@ export function snapshotCollector(dataDir: string, client: Client, clock: Clock,
   return {
     name: "snapshot collector",
     run: async (signal) => {
-      for (;;) {
+      let reported: readonly string[] = [];
+      while (!signal.aborted) {
+        const errors = await collectSnapshots(dataDir, client, clock.now()).catch((error: unknown) => [error]);
+        // A mount point fails every round.
+        for (const error of errors)
+          if (!reported.includes(messageOf(error))) log.warn({ error }, "Failed to delete unused snapshots");
+        reported = errors.map(messageOf);
         await clock.sleep(INTERVAL_MS, signal).catch(() => {});
-        if (signal.aborted) return;
-        await collectSnapshots(dataDir, client, clock.now()).catch((error: unknown) =>
-          log.warn({ error }, "Failed to delete unused snapshots"),
-        );
       }
     },
   };
 }
 
-export const collectSnapshots = (dataDir: string, client: Client, now: number): Promise<void> =>
-  pruneSnapshots(dataDir, (ids) => unusedOf(client, ids), now);
+/** Returns the errors of single snapshots. */
+export const collectSnapshots = (dataDir: string, client: Client, now: number): Promise<unknown[]> =>
+  pruneSnapshots(dataDir, (ids) => usesOf(client, ids), now);
 
-async function unusedOf(client: Client, ids: readonly string[]): Promise<string[]> {
+async function usesOf(client: Client, ids: readonly string[]): Promise<Map<string, boolean>> {
   const map = await loadImages(client);
-  const unused = new Set(ids);
+  const mapped = new Set(Object.values(map).map(({ snapshot }) => snapshot?.id));
+  const uses = new Map(ids.filter((id) => mapped.has(id)).map((id) => [id, false]));
   // Servers are many, and rarely need to be read.
   for (const read of [usedImages, serverImages]) {
-    if (unused.size === 0) break;
+    if (uses.values().every(Boolean)) break;
     // A user's mapping can hide that of a manifest, until it is removed.
     for (const image of await read(client))
-      for (const mapping of [map[image], mappedCommand(map, image)]) unused.delete(mapping?.snapshot?.id ?? "");
+      for (const mapping of [map[image], mappedCommand(map, image)])
+        if (mapping?.snapshot) uses.set(mapping.snapshot.id, true);
   }
-  return [...unused];
+  return uses;
 }

@@ -1,4 +1,5 @@
 /** Copied builds for `apply`. While a fleet or revision uses an image, its tag stands for one snapshot. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Container } from "#api/core/pod.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import {
@@ -12,7 +13,8 @@ import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
 import { changeImages } from "../images.ts";
 import { usedImages } from "../used-images.ts";
-import { pathProblem, requireLinks, variableWarnings } from "./paths.ts";
+import { checkRelease } from "./check-release.ts";
+import { pathProblem, variableWarnings } from "./paths.ts";
 import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
 
 const refused = (message: string): StadionError => new StadionError("Refused", message);
@@ -52,14 +54,22 @@ interface CopiedGame {
   /** Why the folder has no build that can run. */
   readonly problem: string | undefined;
   readonly released: Snapshot | undefined;
-  /** The mapping of the fleet's current image. */
+  /** The fleet until now, and the mapping of its image. */
+  readonly fleet: Fleet | undefined;
   readonly running: ImageCommand | undefined;
 }
 
 /** Maps the game's image to a snapshot of the folder, unless it has one. Throws `StadionError` if no server could start. */
 export async function mapSnapshot(
   client: Client,
-  { game: { image = "", command = [], args = [], workingDir, env }, folder, problem, released, running }: CopiedGame,
+  {
+    game: { image = "", command = [], args = [], workingDir, env },
+    folder,
+    problem,
+    released,
+    fleet,
+    running,
+  }: CopiedGame,
   options: ScanOptions & { readonly dryRun?: boolean; readonly warned: (warning: string) => void },
 ): Promise<void> {
   const badPath = pathProblem(folder, [...command, ...args], env, workingDir);
@@ -68,13 +78,15 @@ export async function mapSnapshot(
   const isKept = released && hasSnapshot(options.dataDir, released);
   if (problem && isKept) return options.warned(`image ${image} keeps its snapshot, although ${problem}`);
   if (problem) throw refused(`cannot copy the build of image ${image}, because ${problem}`);
-  const { snapshot, keep } = await scanBuild(folder, options);
+  const build = await scanBuild(folder, options);
+  const { snapshot, keep } = build;
   if (released && released.id !== snapshot.id) {
     const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
     if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
     return options.warned(`image ${image} keeps its snapshot, although ${change}`);
   }
-  requireLinks(running?.snapshot, snapshot);
+  const release = { dataDir: options.dataDir, command: [...command, ...args], fleet, running: running?.snapshot };
+  for (const warning of await checkRelease(build, release)) options.warned(warning);
   if (options.dryRun) return;
   await keep();
   const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };

@@ -1,9 +1,7 @@
 /** Checks the paths in the command of a copied build, whose working directory is the server's copy. */
 import { realpathSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
-import type { Snapshot } from "#api/stadion/image-map.ts";
 import { inside } from "#runtime/file-tree.ts";
-import { StadionError } from "../errors.ts";
 import { shellWord } from "../hints.ts";
 
 /** An absolute path can begin a word, or follow a short flag or a separator, as in `-d/srv`, `--save=/srv` or a shell's command line. */
@@ -58,20 +56,6 @@ export function pathProblem(
   const variable = env.find(({ value = "" }) => leadsOut(value));
   const outside = word ? shellWord(word) : variable && `the variable ${variable.name}`;
   return outside && `${outside} leads out of the server's copy of ${folder}. Use an absolute path`;
-}
-
-/** A link out of the running build that the next one lacks. */
-export const lostLink = (running: Snapshot | undefined, { links = [] }: Snapshot): string | undefined =>
-  running?.links?.find((path) => !links.includes(path));
-
-/** Throws `StadionError` if a link through which the game may save is gone, as after a clean rebuild. */
-export function requireLinks(running: Snapshot | undefined, next: Snapshot): void {
-  const lost = lostLink(running, next);
-  if (lost)
-    throw new StadionError(
-      "Refused",
-      `${join(next.source, lost)} is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link. If you removed it on purpose, release once without copying`,
-    );
 }
 
 /** For variables that name the original folder. That loses no save, but a rebuild then reaches running servers. */

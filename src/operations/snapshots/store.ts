@@ -6,23 +6,24 @@
  *     build-snapshots/removed-<uuid>/       one that is being deleted
  */
 import { createHash, randomUUID } from "node:crypto";
-import { createReadStream, existsSync, lstatSync, realpathSync, renameSync } from "node:fs";
-import { chown, mkdir, open, readdir, rename, stat, utimes } from "node:fs/promises";
+import { createReadStream, existsSync, realpathSync } from "node:fs";
+import { chown, mkdir, open, rename, stat, utimes } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { SNAPSHOT_ID, type Snapshot } from "#api/stadion/image-map.ts";
+import type { Snapshot } from "#api/stadion/image-map.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { copyTree, inside, listTree, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { copyTree, inside, listTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { removeTree } from "#runtime/remove-tree.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
 import { statOf } from "../builds.ts";
 import { StadionError } from "../errors.ts";
+import { claim } from "./claims.ts";
 import { realPath } from "./paths.ts";
 
 /** As in the image that `init` describes. */
 const SKIPPED_NAMES = [".git", ".stadion"];
-/** A command has this long to apply the fleet that uses its snapshot. */
-const GRACE_MS = 30_000;
+/** The image map has limited room. The snapshot itself has every link. */
 const MAX_RECORDED_LINKS = 50;
 /** A file system commits concurrent flushes together. */
 const CONCURRENT_FLUSHES = 16;
@@ -39,7 +40,13 @@ export interface ScanOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface ScannedBuild {
+export interface BuildFiles {
+  readonly root: string;
+  /** Links have the targets that they have in a copy. */
+  readonly entries: readonly TreeEntry[];
+}
+
+export interface ScannedBuild extends BuildFiles {
   readonly snapshot: Snapshot;
   /** Stores the snapshot, unless it exists. Apply its fleet right afterwards. Rejects with `StadionError`. */
   keep(): Promise<void>;
@@ -64,16 +71,35 @@ export async function scanBuild(source: string, options: ScanOptions): Promise<S
   const outward = entries.filter(({ target = "" }) => isAbsolute(target) && statOf(target)?.isDirectory());
   const links = outward.slice(0, MAX_RECORDED_LINKS).map(({ path }) => path);
   const snapshot = { id: await hashOf(root, entries, signal).catch(refuse), source, links };
-  const keep = () => store({ root, entries, list }, snapshotFolder(dataDir, snapshot), options).catch(refuse);
-  return { snapshot, keep };
+  const keep = () => store({ root, entries, list }, snapshot, options).catch(refuse);
+  return { root, entries, snapshot, keep };
+}
+
+/** Undefined if the snapshot is missing, or cannot be read. */
+export async function readSnapshot(dataDir: string, snapshot: Snapshot): Promise<BuildFiles | undefined> {
+  const root = snapshotFolder(dataDir, snapshot);
+  return listTree(root).then(
+    (entries) => ({ root, entries }),
+    () => undefined,
+  );
 }
 
 /** A link within the build stays within each copy. One that leaves it, as to the saves, still leads to the same place. */
 function targetInCopy(root: string, { path, target = "" }: TreeEntry): string {
   const folder = dirname(join(root, path));
-  const written = resolve(folder, target);
+  const [asText, followed] = [resolve(folder, target), resolveTarget(folder, target)];
+  // Version 0.7.0 read every target as text, so a game may have its saves there.
+  const written = followed !== asText && !statOf(followed) && statOf(asText) ? asText : followed;
   const own = [written, realPath(written)].find((each) => inside(root, each));
   return own ? relative(folder, own) || "." : written;
+}
+
+/** Like `resolve`, but a `..` after a link starts from that link's target, as in the kernel. */
+function resolveTarget(folder: string, target: string): string {
+  if (process.platform === "win32") return resolve(folder, target);
+  const isLink = (path: string): boolean => realPath(path) !== join(realPath(dirname(path)), basename(path));
+  const step = (at: string, part: string): string => resolve(part === ".." && isLink(at) ? realPath(at) : at, part);
+  return target.split("/").reduce(step, isAbsolute(target) ? "/" : folder);
 }
 
 /** Times and owners are left out, so that the same build gets the same ID on a new machine. */
@@ -88,9 +114,7 @@ async function hashOf(root: string, entries: readonly TreeEntry[], signal: Abort
   return hash.digest("hex").slice(0, 32);
 }
 
-interface Listing {
-  readonly root: string;
-  readonly entries: readonly TreeEntry[];
+interface Listing extends BuildFiles {
   /** Lists the folder again. */
   readonly list: () => Promise<readonly TreeEntry[]>;
 }
@@ -106,14 +130,17 @@ function touch(folder: string): Promise<boolean> {
 
 async function store(
   { root, entries, list }: Listing,
-  folder: string,
+  snapshot: Snapshot,
   { dataDir, signal }: ScanOptions,
 ): Promise<void> {
-  if (await touch(folder)) return;
+  const folder = snapshotFolder(dataDir, snapshot);
   // Root may be releasing to a cluster that runs as another user.
   const owner = process.getuid?.() === 0 ? await stat(dataDir) : undefined;
   const parent = dirname(folder);
   if ((await mkdir(parent, { recursive: true })) && owner) await chown(parent, owner.uid, owner.gid);
+  const exists = await touch(folder);
+  claim({ dataDir, folder: parent }, snapshot.id, owner);
+  if (exists) return;
   const partial = join(parent, `partial-${process.pid}-${randomUUID()}`);
   try {
     // A snapshot is of no use without room for a server.
@@ -147,38 +174,4 @@ async function flush(path: string): Promise<void> {
   if (process.platform === "win32") return;
   await using file = await open(path);
   await file.sync();
-}
-
-/**
- * Deletes unused snapshots, and what killed processes have left. Other entries are not Stadion's.
- *
- * @param unusedOf returns those of the IDs that nothing uses
- * @param now in milliseconds since the epoch
- */
-export async function pruneSnapshots(
-  dataDir: string,
-  unusedOf: (ids: readonly string[]) => Promise<readonly string[]>,
-  now: number,
-): Promise<void> {
-  const parent = snapshotsFolder(dataDir);
-  if (!existsSync(parent)) return;
-  const names = await readdir(parent);
-  const ids = names.filter((name) => SNAPSHOT_ID.test(name));
-  const unused = ids.length > 0 ? await unusedOf(ids) : [];
-  // Synchronous, so that a command either renews a snapshot in time or finds it gone.
-  const expired = unused.filter((id) => now - lstatSync(join(parent, id)).mtimeMs > GRACE_MS);
-  for (const name of [...expired, ...names.filter(isAbandoned)])
-    renameSync(join(parent, name), join(parent, `removed-${randomUUID()}`));
-  for (const name of await readdir(parent))
-    if (/^removed-[0-9a-f-]{36}$/.test(name)) await removeTree(join(parent, name));
-}
-
-function isAbandoned(name: string): boolean {
-  const [, pid] = /^partial-(\d+)-[0-9a-f-]{36}$/.exec(name) ?? [];
-  try {
-    if (pid) process.kill(Number(pid), 0);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ESRCH";
-  }
 }

@@ -1,0 +1,88 @@
+/** Finds the links out of a running build that the next one lacks, as after a clean rebuild. A game may save through them. */
+import { lstatSync, type Stats } from "node:fs";
+import { dirname, isAbsolute, join, sep } from "node:path";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Snapshot } from "#api/stadion/image-map.ts";
+import type { TreeEntry } from "#runtime/file-tree.ts";
+import { filesOpenForWriting } from "#runtime/open-files.ts";
+import { statOf } from "../builds.ts";
+import { realPath } from "./paths.ts";
+import type { BuildFiles } from "./store.ts";
+
+export interface LinkChanges {
+  /** A dropped link through which the game may have saved. */
+  readonly lost: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+export interface RunningBuild {
+  readonly fleet: Fleet;
+  readonly snapshot: Snapshot;
+  /** Undefined if its snapshot is missing. */
+  readonly files: BuildFiles | undefined;
+}
+
+/** As in Linux. */
+const MAX_FOLLOWED_LINKS = 40;
+const MAX_NAMED_LINKS = 3;
+/** These lead to another file in each process. */
+const OWN_STREAM = /^\/(dev\/(std(in|out|err)$|fd\/)|proc\/)/;
+
+/** Compares the running build's links with those among the `next` entries. */
+export function changedLinks({ fleet, snapshot, files }: RunningBuild, next: readonly TreeEntry[]): LinkChanges {
+  const [before, after] = [targetsOf(files?.entries ?? []), targetsOf(next)];
+  // The record still knows a folder that is away, as on a disk that is not mounted.
+  let lost = snapshot.links?.find((path) => !wayOut(after, path));
+  let written: ReadonlySet<string> | undefined;
+  const mayHaveSaves = (path: string, target: string): boolean => {
+    const stats = OWN_STREAM.test(target) ? undefined : statOf(target);
+    if (!stats?.isFile()) return stats?.isDirectory() ?? false;
+    if (hasChanged(stats, fleet, lstatSync(join(files?.root ?? "", path)))) return true;
+    written ??= filesOpenForWriting();
+    return written.has(realPath(target));
+  };
+  const [dropped, moved]: [string[], string[]] = [[], []];
+  for (const path of before.keys()) {
+    const [from, to] = [wayOut(before, path), wayOut(after, path)];
+    if (!from || (to && realPath(to) === realPath(from))) continue;
+    if (!mayHaveSaves(path, from)) {
+      if (!to) dropped.push(path);
+    } else if (to) moved.push(`${path} leads to ${to} instead of ${from}`);
+    else lost ??= path;
+  }
+  const warnings = [
+    dropped.length > 0 &&
+      `this build no longer has a link out of its folder at ${some(dropped)}. Whatever the game saves there is deleted with its server`,
+    moved.length > 0 && `in this build, ${some(moved)}. Any saves stay at the old place`,
+  ];
+  return { lost, warnings: warnings.filter((warning) => typeof warning === "string") };
+}
+
+const targetsOf = (entries: readonly TreeEntry[]): ReadonlyMap<string, string> =>
+  new Map(entries.flatMap(({ path, target }) => (target === undefined ? [] : [[path, target]])));
+
+/** Where a path leads, if that is outside the build. In a snapshot, only the links that leave it are absolute. */
+function wayOut(targets: ReadonlyMap<string, string>, path: string, followed = 0): string | undefined {
+  const parts = path.split(sep);
+  for (let length = 1; length <= parts.length && followed < MAX_FOLLOWED_LINKS; length++) {
+    const [link, rest] = [join(...parts.slice(0, length)), parts.slice(length)];
+    const target = targets.get(link);
+    if (target === undefined) continue;
+    if (isAbsolute(target)) return join(target, ...rest);
+    return wayOut(targets, join(dirname(link), target, ...rest), followed + 1);
+  }
+  return undefined;
+}
+
+/** True if the file was written after the fleet was created. */
+function hasChanged(file: Stats, { metadata }: Fleet, link: Stats): boolean {
+  const created = Date.parse(metadata.creationTimestamp ?? "");
+  // That time is rounded down to the second. The fleet's first snapshot was taken just before it.
+  const isExact = link.mtimeMs >= created && link.mtimeMs < created + 1000;
+  return file.mtimeMs > (isExact ? link.mtimeMs : created);
+}
+
+function some(items: readonly string[]): string {
+  const more = items.length - MAX_NAMED_LINKS;
+  return items.slice(0, MAX_NAMED_LINKS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
