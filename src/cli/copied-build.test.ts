@@ -184,7 +184,7 @@ test("every link is guarded, and a release may add links or reach them in anothe
   expect(await release()).toMatchObject(accepted);
   rmSync("build/zone");
   symlinkSync("../mods", "build/zone");
-  expect(await release()).toMatchObject({ code: ACCEPTED, err: expect.stringMatching(/world leads to \S+mods instead of/) });
+  expect(await release()).toMatchObject({ code: ACCEPTED, err: expect.stringMatching(/world leads to .+?mods instead of/) });
 });
 
 test("an undo and an apply guard a linked file too", async () => {
