@@ -20,14 +20,14 @@ function* checkApplication(application: KubeObject): Generator<Finding> {
       "SyncReplaces",
       subject,
       "With Replace=true, a sync erases the CA bundles and allocator-client-ca, and allocations fail until the certificate Job has restored them. Entries that were added by hand are lost.",
-      `Stadion's chart does not need it. Use ServerSideApply=true instead when you change the chart; ${GUIDE}.`,
+      `Stadion's chart does not need it. Use ServerSideApply=true instead once the switch has finished; ${GUIDE}.`,
     );
   const ignored = listAt(application, "spec.ignoreDifferences").map((each) => textAt(each, "kind") ?? "");
   if (options.includes("RespectIgnoreDifferences=true") && ignored.some((kind) => WRITTEN_KINDS.includes(kind)))
     yield warning(
       "SyncIgnoresDifferences",
       subject,
-      "With RespectIgnoreDifferences=true, Argo CD takes over the ignored keys and CA bundles. A change to agones.allocator.clientCAs may not be applied, and the first sync without ignoreDifferences erases them until the certificate Job has restored them.",
-      `Keep ignoreDifferences during the switch, and if you may switch back. Remove it only with a sync of the whole Application; ${GUIDE}.`,
+      "While RespectIgnoreDifferences=true covers allocator-client-ca, a change to agones.allocator.clientCAs has no effect. The first sync without ignoreDifferences deletes the trusted certificates that come from neither that value nor a game namespace.",
+      `Put your own CAs in agones.allocator.clientCAs. Keep ignoreDifferences until the switch has finished, and then remove it; ${GUIDE}.`,
     );
 }

@@ -76,7 +76,7 @@ export function* checkValues(snapshot: Snapshot): Generator<Finding> {
       "FluxReinstall",
       `HelmRelease ${helmRelease}`,
       "By default, Flux uninstalls a release whose chart gets another name. That would delete every game server.",
-      'First set spec.upgrade.chartNameChangeStrategy to InPlaceUpdate. See "With Flux" in the migration guide.',
+      'First set spec.upgrade.chartNameChangeStrategy to InPlaceUpdate. See "With Flux" in docs/guides/argo-cd-and-flux.md.',
     );
   if (!values && gaps.has("values")) return;
   yield* chartFindings(values, "values");
