@@ -15,6 +15,7 @@ import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
 import { withStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
+import { readLostTrust } from "#operations/allocation-status/lost-trust.ts";
 import { listDetails, listOptional, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
@@ -114,17 +115,19 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       return [];
     }
   };
-  const [[{ agent, hangs, containers }, storeFailure], nodes, fleets, servers, details, records] = await Promise.all([
-    kubernetes
-      ? ([{ agent: undefined, hangs: false, containers: [] }, undefined] as const)
-      : Promise.all([asked(session.agent), readStoreFailure(connection.transport)]),
-    itemsOf(NODES),
-    itemsOf(FLEETS),
-    itemsOf(GAMESERVERS),
-    listDetails(client, [undefined, kubernetes?.namespace]),
-    listOptional(client, GAMESERVERRECORDS, [undefined, kubernetes?.namespace]),
-  ]);
-  const snapshot = snapshotOf({ ...details, nodes, fleets, servers, records }, !kubernetes, clock.now());
+  const [[{ agent, hangs, containers }, storeFailure], nodes, fleets, servers, details, records, lostTrust] =
+    await Promise.all([
+      kubernetes
+        ? ([{ agent: undefined, hangs: false, containers: [] }, undefined] as const)
+        : Promise.all([asked(session.agent), readStoreFailure(connection.transport)]),
+      itemsOf(NODES),
+      itemsOf(FLEETS),
+      itemsOf(GAMESERVERS),
+      listDetails(client, [undefined, kubernetes?.namespace]),
+      listOptional(client, GAMESERVERRECORDS, [undefined, kubernetes?.namespace]),
+      kubernetes && readLostTrust(client),
+    ]);
+  const snapshot = snapshotOf({ ...details, nodes, fleets, servers, records, lostTrust }, !kubernetes, clock.now());
   const allocations = withStoreFailure(decideAllocationStatus(snapshot), storeFailure);
   const avoided = countAvoided(servers, snapshot.eligibilityOf);
   const down = snapshot.regions

@@ -28,7 +28,7 @@ const EMPTY_LIST = installed("Y2E=", {});
 function calls(...groups: Partial<RecentRequests>[]) {
   const recent = groups.map((each) => ({ lastTime: timeText(NOW), counts: { [bucketOf(NOW)]: 5 }, ...each }));
   const metadata = { namespace: "default", labels: expiryLabels(NOW + 1000) };
-  return { demands: [{ metadata, spec: { requests: [], recent } } as AllocationDemand] };
+  return { demands: [{ metadata, spec: { requests: [], recent } } as unknown as AllocationDemand] };
 }
 const SERVED = { outcome: "Served", fleet: "arena" } as const;
 const UNTRUSTED = {
