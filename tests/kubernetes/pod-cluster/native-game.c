@@ -8,6 +8,7 @@
  *
  * With the variable NO_SDK, it calls neither Ready() nor Health(), and with NO_PINGS only Ready().
  * It hangs if an earlier process has created LOCK_FILE, and crashes if MAP is "missing". With the argument "probe", it only exits.
+ * It mounts the folder MOUNT_FOLDER in TMPDIR, which needs privileges.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -16,7 +17,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const char *setting(const char *name, const char *otherwise) { return getenv(name) ? getenv(name) : otherwise; }
@@ -54,6 +57,8 @@ int main(int count, char **arguments) {
   char file[256];
   snprintf(file, sizeof file, "%s/match", setting("TMPDIR", "/tmp"));
   int is_first = open(file, O_CREAT | O_EXCL, 0400) >= 0;
+  snprintf(file, sizeof file, "%s/mounted", setting("TMPDIR", "/tmp"));
+  if (getenv("MOUNT_FOLDER") && (mkdir(file, 0700) || mount(getenv("MOUNT_FOLDER"), file, NULL, MS_BIND, NULL))) return 3;
   struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(7654)}, sender;
   int game = socket(AF_INET, SOCK_DGRAM, 0);
   if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 2;

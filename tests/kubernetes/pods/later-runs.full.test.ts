@@ -1,4 +1,6 @@
 /** Games whose second start differs from their first, and callers whose values do not load. */
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -51,6 +53,29 @@ describe.concurrent.for(["sidecar", "node"] as const)("with the %s SDK server", 
       expect(match.run).toBe(run);
       await send(match, "SHUTDOWN");
     }
+  });
+
+  test.for([
+    ["by-game", "/saves", [{ name: "MOUNT_FOLDER", value: "/saves" }], [1, 1, 1]],
+    // Admission refuses the plain path, but another webhook or the image can put a volume there.
+    ["by-pod", "/tmp/../stadion-runner/tmp/saves", [], [1, 1, 1]],
+    ["elsewhere", "/saves", [], [1, 2, 3]],
+  ] as const)("a volume that is mounted in TMPDIR keeps its files: %s", async ([how, mountPath, env, expected]) => {
+    const name = `mount-${how}-${sdkServer}`;
+    const saves = cluster.sandbox.path(name);
+    mkdirSync(saves);
+    writeFileSync(join(saves, "level"), "");
+    const pod = { volumes: [{ name: "saves", hostPath: { path: saves, type: "Directory" } }] };
+    const securityContext = { capabilities: { add: ["SYS_ADMIN"] } };
+    const game = { env: [...env], securityContext, volumeMounts: [{ name: "saves", mountPath }] };
+    await retry(() => cluster.apply(nativeFleet(name, 1, { sdkServer, maxMatches: 100, pod, game })));
+    for (const run of expected) {
+      const match = await play(name);
+      expect(match.run).toBe(run);
+      await send(match, "SHUTDOWN");
+    }
+    await play(name);
+    expect(readdirSync(saves)).toEqual(["level"]);
   });
 
   test("a game with its own liveness probe needs no pings in its second match", async () => {
