@@ -3,9 +3,8 @@ import { closeSync, openSync, readSync } from "node:fs";
 import type { Clock } from "./clock.ts";
 import { type ListeningSocket, SOCKET_TABLES, socketsIn } from "./listening-ports.ts";
 
-const SHARED_MS = 250;
-/** A slow read is shared for this many times its duration. */
-const SHARED_FACTOR = 50;
+/** A read is shared for `factor` times its duration, within these limits. */
+const SHARED = { factor: 50, minMs: 250, maxMs: 1000 };
 /** A line of a TCP table in another state than LISTEN. */
 const CONNECTION = /^ *\d+: \S+ \S+ (?!0A)\w\w /m;
 
@@ -33,7 +32,7 @@ export class SocketTable {
     const sockets = SOCKET_TABLES.flatMap((table) => socketsIn(table, this.#read(table)));
     const now = this.#clock.monotonic();
     this.#listeners = Map.groupBy(sockets, ({ port }) => port);
-    this.#expiresAt = now + Math.max(SHARED_MS, SHARED_FACTOR * (now - started));
+    this.#expiresAt = now + Math.min(SHARED.maxMs, Math.max(SHARED.minMs, SHARED.factor * (now - started)));
     return this.#listeners;
   }
 
