@@ -24,7 +24,7 @@ async function lobby() {
   const call = async (method: DescMethod, fields: Record<string, unknown>) => {
     const bound = sdkMethods(session, featureGates({})).get(method);
     if (bound?.kind !== "unary") throw new Error(`${method.name} is not served`);
-    return (await bound.call(create(method.input, fields), new AbortController())) as {
+    return (await bound.call(create(method.input, fields), new AbortController())) as unknown as {
       count: bigint;
       values: string[];
     };
