@@ -15,8 +15,20 @@ export interface FleetServers {
   /** The fleet's sets. Default: none is outdated. */
   readonly sets?: readonly GameServerSet[];
   readonly servers: () => readonly GameServer[];
-  /** Each set's most recently started server, as it was when it became Ready. */
-  readonly lastStarted?: readonly GameServer[];
+  /** Each set's most recent starts, oldest first. */
+  readonly starts?: readonly Start[];
+}
+
+export type Slots = Pick<NonNullable<GameServer["status"]>, "counters" | "lists">;
+
+/** A server that became Ready for its game's first match. */
+export interface Start {
+  readonly metadata: Pick<GameServer["metadata"], "name" | "namespace" | "ownerReferences">;
+  readonly declared: Slots;
+  /** As it became Ready. */
+  readonly first: Slots;
+  /** As it was last seen before its first match. */
+  readonly last: Slots;
 }
 
 export interface FleetView extends FleetServers {
@@ -134,11 +146,7 @@ function withoutFreeSlots(total: AggregatedStatus, fill: Fill, { status }: GameS
   };
 }
 
-export function fillOf(
-  kind: CapacityKind,
-  from: Pick<NonNullable<GameServer["status"]>, "counters" | "lists"> | undefined,
-  key: string,
-): Fill | undefined {
+export function fillOf(kind: CapacityKind, from: Slots | undefined, key: string): Fill | undefined {
   if (kind === "counter") {
     const counter = entryOf(from?.counters, key);
     return counter && { count: counter.count ?? 0n, capacity: counter.capacity ?? 0n };

@@ -102,6 +102,26 @@ test("a fleet within maxCapacity is never scaled beyond it, except to keep one s
   );
 });
 
+test("with mixed capacities, a fleet exceeds maxCapacity by less than one server, and only by adding a single one", () => {
+  fc.assert(
+    fc.property(worlds, policies, ({ kind, fresh: [count, declared], servers: random }, policy) => {
+      // The worst case: each new or starting game picks the largest map that has been seen.
+      const servers = random.filter((each) => each !== "none");
+      const maps = servers.flatMap(([, capacity, state]) => (state === "Ready" ? [capacity] : []));
+      const largest = Math.max(...maps);
+      const max = Number(policy.maxCapacity);
+      const isStarting = ([, capacity, state]: Exclude<Filled, "none">) =>
+        state === "Scheduled" && capacity === declared;
+      const now = servers.reduce((sum, each) => sum + (isStarting(each) ? largest : each[1]), 0);
+      const size = decide({ kind, fresh: [count, declared], servers }, policy);
+      if (!size || size.replicas === 1 || maps.length === 0 || largest > max || now > max) return;
+      const added = Math.max(0, size.replicas - servers.length);
+      expect(now + added * largest).toBeLessThanOrEqual(added === 1 ? max + Math.max(0, largest - 1) : max);
+    }),
+    { numRuns: 500 },
+  );
+});
+
 test("repeated decisions on an otherwise unchanged fleet converge", () => {
   fc.assert(
     fc.property(worlds, policies, (start, policy) => {

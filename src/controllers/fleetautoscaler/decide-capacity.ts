@@ -17,7 +17,7 @@ import {
   strandedServers,
 } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
-import { decideNewServer, isUnused, outdatedSets } from "./decide-new-server.ts";
+import { decideNewServer, isUnused, type NewServer, outdatedSets } from "./decide-new-server.ts";
 import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 
 /** The inputs for scaling up and down. */
@@ -27,7 +27,9 @@ interface Situation {
   readonly count: bigint;
   readonly capacity: bigint;
   /** The values of a new server once it is Ready. */
-  readonly fresh: Fill;
+  readonly fresh: NewServer;
+  /** How many of the replicas have yet to set their capacity. The totals count them like `fresh`. */
+  readonly starting: bigint;
   /** The available capacity to maintain. */
   readonly buffer: bigint;
   readonly min: bigint;
@@ -105,10 +107,10 @@ function inUse(
   key: string,
   view: FleetView,
   { outdated, avoided, fresh, buffer }: Draining,
-): Pick<Situation, "replicas" | "count" | "capacity"> {
+): Pick<Situation, "replicas" | "count" | "capacity" | "starting"> {
   const room = fresh.capacity - fresh.count;
   const stranded = new Set(strandedServers(view).slice(0, room > 0n ? Number(ceilDiv(buffer, room)) : 0));
-  const totals = { replicas: 0n, count: 0n, capacity: 0n };
+  const totals = { replicas: 0n, count: 0n, capacity: 0n, starting: 0n };
   let shrunken = 0n;
   for (const server of view.servers()) {
     const { count, capacity } = fillOf(kind, server.status, key) ?? NOTHING;
@@ -141,10 +143,21 @@ function duringRollout(situation: Omit<Situation, "leaving">): Size {
   return atMinimum.replicas > size.replicas ? atMinimum : size;
 }
 
-function upToMinimum({ replicas, capacity, fresh, min, max }: Omit<Situation, "leaving">): Size {
+/**
+ * How many servers fit under the maximum, even if each of them and of the starting ones turns out to be the largest. The last
+ * ones are added one at a time, while a typical server fits.
+ */
+function serversThatFit({ capacity, fresh, starting, max }: Omit<Situation, "leaving">): bigint {
+  const room = max - capacity - starting * (fresh.largest - fresh.capacity);
+  if (room >= fresh.largest) return room / fresh.largest;
+  return starting === 0n && room >= fresh.capacity ? 1n : 0n;
+}
+
+function upToMinimum(situation: Omit<Situation, "leaving">): Size {
+  const { replicas, capacity, fresh, min } = situation;
   if (fresh.capacity <= 0n) throw new PolicyError("cannot reach the minimum capacity: a new server has no capacity");
   const needed = ceilDiv(min - capacity, fresh.capacity);
-  const maxAdded = capacity > max ? 0n : (max - capacity) / fresh.capacity;
+  const maxAdded = serversThatFit(situation);
   return needed <= maxAdded
     ? { replicas: atLeastOne(replicas + needed), limit: "minimum" }
     : { replicas: atLeastOne(replicas + maxAdded), limit: "maximum" };
@@ -160,14 +173,16 @@ function downToMaximum({ replicas, capacity, max, leaving }: Situation): Size {
   return { replicas: atLeastOne(left), limit: "maximum" };
 }
 
-function grown({ replicas, capacity, fresh, max }: Omit<Situation, "leaving">, missing: bigint): Size {
+function grown(situation: Omit<Situation, "leaving">, missing: bigint): Size {
+  const { replicas, fresh } = situation;
   const gain = fresh.capacity - fresh.count;
   if (gain <= 0n) {
     throw new PolicyError("cannot scale up as adding additional replicas does not increase available Capacity");
   }
   const wanted = ceilDiv(missing, gain);
-  if (capacity + wanted * fresh.capacity <= max) return { replicas: atLeastOne(replicas + wanted) };
-  return { replicas: atLeastOne(replicas + (max - capacity) / fresh.capacity), limit: "maximum" };
+  const maxAdded = serversThatFit(situation);
+  if (wanted <= maxAdded) return { replicas: atLeastOne(replicas + wanted) };
+  return { replicas: atLeastOne(replicas + maxAdded), limit: "maximum" };
 }
 
 /** The maximum needs no check, because every step reduces the capacity. */
@@ -200,14 +215,17 @@ function wholeFleet(
   key: string,
   { fleet, servers, nodes }: FleetView,
   fresh: Fill,
-): Pick<Situation, "replicas" | "count" | "capacity" | "leaving"> {
+): Pick<Situation, "replicas" | "count" | "capacity" | "starting" | "leaving"> {
   const { scheduling, priorities, template } = fleet.spec;
   const declared = fillOf(kind, template.spec, key)?.capacity;
   const living = () => servers().filter((server) => !isBeingDeleted(server));
+  const isStarting = (server: GameServer): boolean =>
+    !isActive(server) && fillOf(kind, server.status, key)?.capacity === declared;
+  const starting = BigInt(living().filter(isStarting).length);
   const expected = (server: GameServer): Fill => {
     const fill = fillOf(kind, server.status, key);
     if (!fill) return NOTHING;
-    return fill.capacity === declared && !isActive(server) ? { ...fill, capacity: fresh.capacity } : fill;
+    return isStarting(server) ? { ...fill, capacity: fresh.capacity } : fill;
   };
   const leaving = () =>
     deletionOrder(scheduling, (priorities ?? []) as readonly Priority[], living().filter(isDeletable), nodes).map(
@@ -215,12 +233,12 @@ function wholeFleet(
     );
   if (fresh.capacity === declared) {
     const { count = 0n, capacity = 0n } = totalsOf(fleet, kind, key);
-    return { replicas: BigInt(fleet.status?.replicas ?? 0), count, capacity, leaving };
+    return { replicas: BigInt(fleet.status?.replicas ?? 0), count, capacity, starting, leaving };
   }
   // The status cannot be corrected instead, because it may be older than the servers.
   const fills = living().map(expected);
   const sum = (of: keyof Fill): bigint => fills.reduce((total, fill) => total + fill[of], 0n);
-  return { replicas: BigInt(fills.length), count: sum("count"), capacity: sum("capacity"), leaving };
+  return { replicas: BigInt(fills.length), count: sum("count"), capacity: sum("capacity"), starting, leaving };
 }
 
 /** Missing totals are expected in an empty fleet, but are an error once it has servers. */

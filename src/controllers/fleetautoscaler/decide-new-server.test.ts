@@ -19,7 +19,10 @@ test.each<[string, Filled[], bigint]>([
   ["not changed by one server that has yet to set it", ready(4, 4, 100), 4n],
   ["only a little lower for one small server", ready(1, 40, 40, 40), 30n],
 ])("a new server's capacity is %s", (_, servers, capacity) => {
-  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toEqual({ count: 0n, capacity });
+  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toMatchObject({
+    count: 0n,
+    capacity,
+  });
 });
 
 test.each([
@@ -38,6 +41,19 @@ test.each([
   const sets = [buildSet("set", 0, { replicas: 2 }, { spec: { template } })];
   const view = { fleet, sets, servers: () => [...servers(), ...old.servers().map(inOldSet)] };
   expect(decideNewServer(view, "list", "key")?.capacity).toBe(capacity);
+});
+
+test.each([
+  ["before Ready()", 4, [[0, 4]]],
+  ["just after Ready()", 1000, [...ready(4, 4), [0, 1000]]],
+] as const)("a template's large capacity does not slow a fleet whose games set theirs %s", (_, first, servers) => {
+  const slots = (capacity: number) => ({ counters: { key: { capacity: BigInt(capacity) } } });
+  const view = viewOf("counter", [0, 1000], servers);
+  const inSet = (server: GameServer) => ({ ...server, metadata: { ...server.metadata, ...IN_SET } });
+  const start = { metadata: IN_SET, declared: slots(1000), first: slots(first), last: slots(4) };
+  const sets = [buildSet("set", 0, {}, { spec: { template: view.fleet.spec.template } })];
+  const known = { ...view, sets, servers: () => view.servers().map(inSet), starts: Array(8).fill(start) };
+  expect(decideNewServer(known, "counter", "key", 2000n)).toEqual({ count: 0n, capacity: 4n, largest: 4n });
 });
 
 test("a starting server counts with the capacity that its game will set", () => {

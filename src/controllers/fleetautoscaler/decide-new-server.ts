@@ -6,7 +6,17 @@ import { isControlledBy } from "#api/meta/object.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
-import { type CapacityKind, type Fill, type FleetServers, fillOf } from "./decide-avoided.ts";
+import { type CapacityKind, type Fill, type FleetServers, fillOf, type Slots, type Start } from "./decide-avoided.ts";
+
+/** With fewer unused servers than this, earlier starts count too. One small map must not stand for all. */
+const MIN_SAMPLES = 8;
+/** The largest capacity is that of this many starts. More would let one large server slow the fleet for longer near its maximum. */
+export const MAX_STARTS = 16;
+
+export interface NewServer extends Fill {
+  /** The most capacity that it may turn out to have, if the games choose different ones. */
+  readonly largest: bigint;
+}
 
 /** The sets that have or want servers of another template than the fleet's. */
 export const outdatedSets = ({ fleet, sets = [] }: FleetServers): readonly GameServerSet[] =>
@@ -18,7 +28,12 @@ export const outdatedSets = ({ fleet, sets = [] }: FleetServers): readonly GameS
  *
  * @param max the most capacity that the whole fleet may have
  */
-export function decideNewServer(view: FleetServers, kind: CapacityKind, key: string, max?: bigint): Fill | undefined {
+export function decideNewServer(
+  view: FleetServers,
+  kind: CapacityKind,
+  key: string,
+  max?: bigint,
+): NewServer | undefined {
   return [view.fleet, ...outdatedSets(view).filter(({ spec }) => spec.replicas > 0)]
     .flatMap((revision) => predict(revision, view, kind, key, max) ?? [])
     .sort((a, b) => Number(a.capacity - a.count - (b.capacity - b.count)))[0];
@@ -30,39 +45,68 @@ function predict(
   kind: CapacityKind,
   key: string,
   max?: bigint,
-): Fill | undefined {
+): NewServer | undefined {
   const template = fillOf(kind, revision.spec.template.spec, key);
   if (!template) return undefined;
-  const { fleet, sets = [], lastStarted = [] } = view;
-  const isIn = (some: readonly GameServerSet[]) => (server: GameServer) =>
-    some.some((set) => isControlledBy(server, set));
-  const own = sets.filter((set) => (revision === fleet ? hasTemplateOf(fleet, set) : set === revision));
-  const isOwn = own.length === 0 ? (server: GameServer) => !isIn(sets)(server) : isIn(own);
-  const declaresSame = ({ spec }: GameServer) => fillOf(kind, spec, key)?.capacity === template.capacity;
-  const capacityOf = (samples: readonly GameServer[]): bigint => {
-    const usable = samples
-      .map(({ status }) => fillOf(kind, status, key)?.capacity ?? 0n)
-      .filter((each) => each > template.count);
+  const capacityIn = (slots: Slots | undefined): bigint => fillOf(kind, slots, key)?.capacity ?? 0n;
+  const declaresSame = (slots: Slots) => fillOf(kind, slots, key)?.capacity === template.capacity;
+  const { unused, starts } = samplesOf(revision, view, declaresSame);
+  const expectedOf = (samples: readonly bigint[]): bigint => {
+    const usable = samples.filter((each) => each > template.count);
     // If most servers have no room, a fleet that counted on the others' capacity would grow without end.
     return (2 * usable.length >= samples.length && typical(usable)) || template.capacity;
   };
   const exceedsMax = (capacity: bigint) => max !== undefined && capacity > max;
+  const capacitiesIn = (states: readonly string[]): bigint[] =>
+    view
+      .servers()
+      .filter(({ spec, status }) => states.includes(status?.state ?? "") && declaresSame(spec))
+      .map(({ status }) => capacityIn(status));
 
-  const unused = view.servers().filter((server) => isUnused(server) && isOwn(server));
-  if (unused.length > 0) return { ...template, capacity: capacityOf(unused) };
+  // A capacity that was set on a Ready server may have been meant for one match.
+  const steady = starts.filter(({ first, last }) => capacityIn(first) === capacityIn(last));
+  const names = new Set(unused.map(({ metadata }) => metadata.name));
+  const earlier = steady.filter(({ metadata }) => !names.has(metadata.name)).map(({ first }) => capacityIn(first));
+  const current = unused.map(({ status }) => capacityIn(status));
+  const samples = [...current, ...earlier.toReversed()].slice(0, Math.max(MIN_SAMPLES, current.length));
 
-  const remembered = lastStarted.filter(lastStarted.some(isIn(own)) ? isIn(own) : declaresSame);
-  const capacity = capacityOf(remembered);
-  // No new server could ever correct a capacity above the maximum.
-  if (remembered.length > 0) return exceedsMax(capacity) ? template : { ...template, capacity };
+  let capacity = expectedOf(samples);
+  if (samples.length === 0) {
+    // After a restart, only used servers may be left. Their capacity may be a match's, so it counts only if it adds servers, which
+    // then show the real one. Running matches count only if the template would never let the fleet add a server.
+    const used = expectedOf(capacitiesIn(exceedsMax(template.capacity) ? ["Ready", "Allocated"] : ["Ready"]));
+    if (used < capacity) capacity = used;
+  } else if (unused.length === 0 && exceedsMax(capacity)) {
+    // No new server could ever correct a capacity above the maximum.
+    capacity = template.capacity;
+  }
 
-  // After a restart, only used servers may be left. Their capacity may be a match's, so it counts only if it adds servers, which
-  // then show the real one. Running matches count only if the template would never let the fleet add a server.
-  const states = exceedsMax(template.capacity) ? ["Ready", "Allocated"] : ["Ready"];
-  const used = capacityOf(
-    view.servers().filter((server) => states.includes(server.status?.state ?? "") && declaresSame(server)),
-  );
-  return used < template.capacity ? { ...template, capacity: used } : template;
+  const recent = [...current, ...starts.map(({ last }) => capacityIn(last))].slice(-MAX_STARTS);
+  // Until there are enough starts, running matches show which of the template's slots a game may keep.
+  const running =
+    starts.length < MIN_SAMPLES ? capacitiesIn(["Allocated"]).filter((each) => each <= template.capacity) : [];
+  // Games that set their capacity after Ready() show the template's for a moment.
+  const setsLate = 2 * steady.length < starts.length;
+  const largest = [...recent, ...running]
+    .filter((each) => !exceedsMax(each) && !(setsLate && each === template.capacity))
+    .reduce((most: bigint, each: bigint) => (each > most ? each : most), capacity);
+  return { count: template.count, capacity, largest };
+}
+
+/** The revision's unused servers and its starts. One that has neither inherits the starts of those that declare the same capacity. */
+function samplesOf(
+  revision: Fleet | GameServerSet,
+  { fleet, sets = [], servers, starts = [] }: FleetServers,
+  declaresSame: (slots: Slots) => boolean,
+): { readonly unused: readonly GameServer[]; readonly starts: readonly Start[] } {
+  const isIn = (some: readonly GameServerSet[]) => (server: Pick<Start, "metadata">) =>
+    some.some((set) => isControlledBy(server, set));
+  const ownSets = sets.filter((set) => (revision === fleet ? hasTemplateOf(fleet, set) : set === revision));
+  const isOwn = ownSets.length === 0 ? (server: GameServer) => !isIn(sets)(server) : isIn(ownSets);
+  const unused = servers().filter((server) => isUnused(server) && isOwn(server));
+  const own = starts.filter(isIn(ownSets));
+  const inherits = unused.length === 0 && own.length === 0;
+  return { unused, starts: inherits ? starts.filter(({ declared }) => declaresSame(declared)) : own };
 }
 
 /** Ready for its game's first match. A server that returns to Ready keeps the capacity of its last one. */
