@@ -51,8 +51,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "unheard-allocation": {
     effect: "after a repeated unlock, an idle game's reset erases an allocation's count and seats",
     file: "src/sdkserver/writes/read-first.ts",
-    from: "      this.#unheard.onRead(before, counted(), seen);\n",
-    to: "",
+    from: "this.#unheard.add(before, counted(), seen)",
+    to: "{}",
     breaks: ["a match keeps what its allocation has set", "a player keeps a seat that is held or taken"],
     likelyWith: ["blind-resets", "counters"],
   },

@@ -89,7 +89,8 @@ export class ReadFirst {
     if (!this.#options.lookAhead || !seemsUnchanged || reads === MAX_READS || !this.#mayBeAllocated)
       return this.inOrder(submit);
     this.#reads.set(key, reads + 1);
-    return this.#unheard.during(() => this.#enqueue(submit, label));
+    const submitAfterRead = (): Promise<void> => submit().then(this.#noteArrivals());
+    return this.#unheard.during(() => this.#enqueue(submitAfterRead, label));
   }
 
   /** Makes the waiting calls now. */
@@ -103,6 +104,13 @@ export class ReadFirst {
     const isOffered = state === "RequestReady" || state === "Ready" || state === "Allocated";
     const asked = this.#changes.waitingState?.state;
     return isOffered && (!asked || asked === "Allocated");
+  }
+
+  /** Returns a function that protects the allocations that are first seen from now until its call. */
+  #noteArrivals(): () => void {
+    const counted = (): GameServer => this.#changes.withCounts(this.#newest.current as GameServer);
+    const [before, seen] = [counted(), this.#changes.seen];
+    return () => this.#unheard.add(before, counted(), seen);
   }
 
   #enqueue<T>(call: () => Promise<T>, label?: EntryChange): Promise<T> {
@@ -129,8 +137,7 @@ export class ReadFirst {
     const { clock, lookAhead } = this.#options;
     const labels = this.#waiting.flatMap(({ label }) => label ?? []);
     for (const call of this.#waiting) call.label = undefined;
-    const counted = (): GameServer => this.#changes.withCounts(this.#newest.current as GameServer);
-    const [before, seen] = [counted(), this.#changes.seen];
+    const protectArrivals = this.#noteArrivals();
     const done = (read?: GameServer): void => {
       if (this.#stopWaiting !== done) return;
       // Only an unlock suggests that the game knows of the allocation. After any other repeat, its values stay protected.
@@ -138,7 +145,7 @@ export class ReadFirst {
         this.#ahead = { read, seen: this.seenAtCall };
         lookAhead?.accept(read);
       }
-      this.#unheard.onRead(before, counted(), seen);
+      protectArrivals();
       this.#stopWaiting = undefined;
       cancel();
       this.#advance();

@@ -196,6 +196,18 @@ describe("an idle game that repeats its unlock keeps an allocation's count and s
     });
   });
 
+  test("if the watch delivers it after the read, but before the unlock returns", async () => {
+    const { server, api, game, until, result } = await lobby();
+    const calls = game.unlock().then(game.reset);
+    // The read needs no timer, but the label's write does.
+    await new Promise(setImmediate);
+    expect(api.effects.at(-1)?.after.status?.state).toBe("Ready");
+    server.allocate(PARTY);
+    api.show();
+    await until(calls);
+    expect(await result()).toMatchObject(KEPT);
+  });
+
   test("if the read hangs", async () => {
     const { server, api, game, until, result } = await lobby();
     api.faults.push("held");

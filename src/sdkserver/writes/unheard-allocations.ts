@@ -1,7 +1,7 @@
 /**
- * Keeps an idle game's reset from erasing an allocation that the SDK server first saw while it read the GameServer for an early
- * unlock. Without that read, the reset would have come first. The game may have heard of the allocation, or may only have repeated
- * its unlock, and the two look the same. So the allocation's counts and seats are protected until the game's watch must have told it.
+ * Keeps an idle game's reset from erasing an allocation that the SDK server first saw during an unlock that read the GameServer.
+ * Without that read, the reset would have come first. The game may have heard of the allocation, or may only have repeated its
+ * unlock, and the two look the same. So the allocation's counts and seats are protected until the watch has delivered it.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
@@ -33,9 +33,10 @@ export class UnheardAllocations {
     this.#options = options;
   }
 
-  /** Takes the server as it was at the start and at the end of a read, with pending changes, and what had been seen at the start. */
-  onRead(before: GameServer, after: GameServer, { seenAllocation }: SeenAllocation): void {
-    if (!hasUnseenAllocation(after, seenAllocation)) return;
+  /** Takes the server as it was before and after a wait, with pending changes, and what had been seen before. */
+  add(before: GameServer, after: GameServer, { seenAllocation }: SeenAllocation): void {
+    const isKnown = this.#protected.some((each) => currentAllocation(each.after) === currentAllocation(after));
+    if (isKnown || !hasUnseenAllocation(after, seenAllocation)) return;
     const until = this.#options.clock.monotonic() + MAX_PROTECTION_MS;
     this.#protected.push({ before, after, hasRead: false, appended: [], until, cameDuringCall: false });
   }
