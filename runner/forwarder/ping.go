@@ -14,7 +14,9 @@ const (
 	// The pause between two pings to the SDK server. Its shortest health period is a second.
 	pingPause = 250 * time.Millisecond
 	// A ping without a response is repeated on another connection, so that it does not hide later ones.
-	pingTimeout = time.Second
+	// The timeout then doubles, because the server may only be slow.
+	firstPingTimeout = time.Second
+	maxPingTimeout   = 4 * time.Second
 )
 
 // A pinger merges the pings that are whole REST requests, which some games send on every frame. It sends one at a time, and
@@ -113,9 +115,11 @@ func (p *pinger) run(f *forwarder, c *call, first chan<- *reply) {
 func (c *call) sendPing() error {
 	holding, cancel := context.WithTimeoutCause(context.Background(), holdTimeout, errUnreachable)
 	defer cancel()
+	timeout := firstPingTimeout
 	err := c.deliver(holding, func(u *upstream) error {
-		ctx, cancel := context.WithTimeoutCause(holding, pingTimeout, errRetry)
+		ctx, cancel := context.WithTimeoutCause(holding, timeout, errRetry)
 		defer cancel()
+		timeout = min(2*timeout, maxPingTimeout)
 		return c.exchange(ctx, u, pong.body)
 	})
 	if err != nil && !c.hasResponded {

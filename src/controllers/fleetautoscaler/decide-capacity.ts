@@ -30,6 +30,8 @@ interface Situation {
   readonly fresh: NewServer;
   /** How many of the replicas have yet to set their capacity. The totals count them like `fresh`. */
   readonly starting: bigint;
+  /** The idle servers that the totals leave out. `starting` then counts those of them whose capacity is not final. */
+  readonly idle?: Pick<Situation, "replicas" | "capacity">;
   /** The available capacity to maintain. */
   readonly buffer: bigint;
   readonly min: bigint;
@@ -107,10 +109,11 @@ function inUse(
   key: string,
   view: FleetView,
   { outdated, avoided, fresh, buffer }: Draining,
-): Pick<Situation, "replicas" | "count" | "capacity" | "starting"> {
+): Pick<Situation, "replicas" | "count" | "capacity" | "starting" | "idle"> {
   const room = fresh.capacity - fresh.count;
   const stranded = new Set(strandedServers(view).slice(0, room > 0n ? Number(ceilDiv(buffer, room)) : 0));
   const totals = { replicas: 0n, count: 0n, capacity: 0n, starting: 0n };
+  const idle = { replicas: 0n, capacity: 0n };
   let shrunken = 0n;
   for (const server of view.servers()) {
     const { count, capacity } = fillOf(kind, server.status, key) ?? NOTHING;
@@ -120,14 +123,21 @@ function inUse(
       isReady && count === 0n && capacity > 0n && !isUnused(server) && !avoided.has(server) && shrunken < buffer;
     const isOccupied = isReady && (count > 0n || isShrunken) && capacity - count < room;
     if (isOccupied && isShrunken) shrunken += capacity;
-    if (isDeletable(server) && !isOccupied && !stranded.has(server)) continue;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
-    const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;
-    totals.replicas++;
-    totals.count += isSurplus || avoided.has(server) ? capacity : count;
-    totals.capacity += capacity;
+    if (!isDeletable(server) || isOccupied || stranded.has(server)) {
+      const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;
+      totals.replicas++;
+      totals.count += isSurplus || avoided.has(server) ? capacity : count;
+      totals.capacity += capacity;
+    } else if (!isBeingDeleted(server)) {
+      // One that is going to be replaced stands for its successor.
+      const isFinal = isReady && !set && !avoided.has(server);
+      idle.replicas++;
+      idle.capacity += isFinal ? capacity : fresh.capacity;
+      if (!isFinal) totals.starting++;
+    }
   }
-  return totals;
+  return { ...totals, idle };
 }
 
 /**
@@ -145,12 +155,14 @@ function duringRollout(situation: Omit<Situation, "leaving">): Size {
 
 /**
  * How many servers fit under the maximum, even if each of them and of the starting ones turns out to be the largest. The last
- * ones are added one at a time, while a typical server fits.
+ * ones are added one at a time, while a typical server fits. This caution only slows growth, and takes no idle server away.
  */
-function serversThatFit({ capacity, fresh, starting, max }: Omit<Situation, "leaving">): bigint {
-  const room = max - capacity - starting * (fresh.largest - fresh.capacity);
-  if (room >= fresh.largest) return room / fresh.largest;
-  return starting === 0n && room >= fresh.capacity ? 1n : 0n;
+function serversThatFit({ capacity, idle, fresh, starting, max }: Omit<Situation, "leaving">): bigint {
+  const room = max - capacity - (idle?.capacity ?? 0n) - starting * (fresh.largest - fresh.capacity);
+  const last = starting === 0n && room >= fresh.capacity ? 1n : 0n;
+  const cautious = (idle?.replicas ?? 0n) + (room >= fresh.largest ? room / fresh.largest : last);
+  const typical = capacity > max ? 0n : (max - capacity) / fresh.capacity;
+  return cautious < typical ? cautious : typical;
 }
 
 function upToMinimum(situation: Omit<Situation, "leaving">): Size {

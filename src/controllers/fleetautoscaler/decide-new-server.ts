@@ -66,7 +66,11 @@ function predict(
   // A capacity that was set on a Ready server may have been meant for one match.
   const steady = starts.filter(({ first, last }) => capacityIn(first) === capacityIn(last));
   const names = new Set(unused.map(({ metadata }) => metadata.name));
-  const earlier = steady.filter(({ metadata }) => !names.has(metadata.name)).map(({ first }) => capacityIn(first));
+  // Once a game has changed its capacity after Ready(), others may have been taken before they could.
+  const mayBeUnset = (capacity: bigint): boolean => capacity === template.capacity && steady.length < starts.length;
+  const earlier = steady
+    .filter(({ metadata, first }) => !names.has(metadata.name) && !mayBeUnset(capacityIn(first)))
+    .map(({ first }) => capacityIn(first));
   const current = unused.map(({ status }) => capacityIn(status));
   const samples = [...current, ...earlier.toReversed()].slice(0, Math.max(MIN_SAMPLES, current.length));
 

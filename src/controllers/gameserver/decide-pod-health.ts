@@ -65,7 +65,8 @@ export function decideMissingPod(snapshot: PodSnapshot): PodVerdict {
 
 /** How long a node may omit a server's address. Cloud providers drop one for a moment while traffic still reaches it. */
 const IDLE_GAP_MS = 60_000;
-const IN_USE_GAP_MS = 300_000;
+/** A cloud controller corrects the addresses in its next pass, which begins five minutes after the last one has ended. */
+const IN_USE_GAP_MS = 305_000;
 
 /**
  * Handles a Pod that moved to another node, or a node whose addresses changed. Before Ready the address is updated;

@@ -80,9 +80,10 @@ describe("an address that is missing", () => {
     await rig.clock.advance(2000);
     expect(await statesNow()).toEqual(["Scheduled", "Unhealthy", "Reserved", "Allocated"]);
     expect((await addressesNow())[0]).toBe(PRIVATE.address);
-    await rig.clock.advance(238_000);
+    // A cloud controller's next pass comes just after five minutes.
+    await rig.clock.advance(241_000);
     expect(await statesNow()).toEqual(["Scheduled", "Unhealthy", "Reserved", "Allocated"]);
-    await rig.clock.advance(2000);
+    await rig.clock.advance(8000);
     expect((await servers()).map(storedEndReason)).toEqual([undefined, "NodeLost", "NodeLost", "NodeLost"]);
   });
 

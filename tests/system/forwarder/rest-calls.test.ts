@@ -262,3 +262,10 @@ describe.runIf(canRun)("the forwarder", () => {
     expect(new Set(server.names())).toEqual(new Set(["health", "label"]));
   });
 });
+
+test("a ping succeeds although the server needs over a second for each", async () => {
+  const forwarder = await Forwarder.start();
+  const server = await serve(forwarder, "1", (call) => void setTimeout(() => succeed(call), 1200));
+  expect((await forwarder.rest("POST /health", "{}")).status).toBe(200);
+  expect(server.calls.length).toBeLessThanOrEqual(3);
+});
