@@ -223,6 +223,13 @@ describe.runIf(canRun)("the forwarder", () => {
       },
     );
 
+    test("passes on the response of a server that needs over a second", async () => {
+      const forwarder = await Forwarder.start();
+      const server = await serve(forwarder, "1", (call) => void setTimeout(() => succeed(call), 1200));
+      expect((await forwarder.rest("POST /health", "{}")).status).toBe(200);
+      expect(server.calls.length).toBeLessThanOrEqual(3);
+    });
+
     test("gives a merged ping to no later run", async () => {
       const forwarder = await startInOutage();
       const [first, merged] = await inTurn(numbers(2), () => pause().then(() => send(forwarder, "POST /health", "{}")));
@@ -261,11 +268,4 @@ describe.runIf(canRun)("the forwarder", () => {
     expect(await (await write(forwarder, "next")).status).toBe(200);
     expect(new Set(server.names())).toEqual(new Set(["health", "label"]));
   });
-});
-
-test("a ping succeeds although the server needs over a second for each", async () => {
-  const forwarder = await Forwarder.start();
-  const server = await serve(forwarder, "1", (call) => void setTimeout(() => succeed(call), 1200));
-  expect((await forwarder.rest("POST /health", "{}")).status).toBe(200);
-  expect(server.calls.length).toBeLessThanOrEqual(3);
 });
