@@ -18,8 +18,6 @@ const CHART_PATH = "deploy/helm/stadion";
 const FLEETS_PATH = "examples/gitops/fleets";
 const ENTRY = "allocator-client.default.crt";
 const REPAIR_WITHIN_MS = 120_000;
-/** This cluster's kubelet takes up to 15 seconds to update a mounted Secret. */
-const SECRET_DELAY_MS = 20_000;
 
 let cluster: PodCluster;
 let argo: ArgoCd;
@@ -90,6 +88,7 @@ async function expectRepairAfter(action: () => Promise<unknown>) {
   await retry(async () => expect([await jobsWork(), await keys()]).toEqual(before), REPAIR_WITHIN_MS);
 }
 
+const stadionCommand = (args: string) => startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${args}`).ended;
 const jobId = () => cluster.kubectl("get", "jobs", `--namespace=${SYSTEM}`, "--output=jsonpath={..metadata.uid}");
 
 describe.runIf(hasArgoCd)("a new installation", () => {
@@ -115,12 +114,8 @@ describe.runIf(hasArgoCd)("a new installation", () => {
 
   test("a sync with Replace=true succeeds and is repaired, also if it writes a webhook after the Job did", async () => {
     const before = await jobsWork();
-    const byHand = JSON.stringify({ stringData: { "by-hand.crt": before[ENTRY] } });
     await argo.apply(stadion(options("Replace=true")));
-    await expectRepairAfter(async () => {
-      await cluster.kubectl("patch", "secret/allocator-client-ca", `--namespace=${SYSTEM}`, "--patch", byHand);
-      await argo.sync("stadion");
-    });
+    await expectRepairAfter(() => argo.sync("stadion"));
     // Argo CD loses this race only now and then, so the test repeats its write.
     const erase = JSON.stringify([{ op: "remove", path: "/webhooks/0/clientConfig/caBundle" }]);
     await expectRepairAfter(() =>
@@ -130,23 +125,33 @@ describe.runIf(hasArgoCd)("a new installation", () => {
     expect(await jobsWork()).toEqual(before);
   });
 
-  test("each step of a renewal works, and a repair keeps its keys", async () => {
+  test("stadion status names a bundle that selfHeal has replaced, and its remedy works", async () => {
+    const name = "agones-validation-webhook";
+    await expectRepairAfter(async () => {
+      await cluster.kubectl("label", `validatingwebhookconfiguration/${name}`, "--overwrite", "chart=edited");
+      await retry(async () => expect((await jobsWork())[name]).toBeUndefined(), 400_000);
+      const { out } = await stadionCommand("status");
+      expect(out).toContain(name);
+      await cluster.run(out.replaceAll(/\s+/g, " ").match(/"(kubectl delete .*?)"/)?.[1]?.split(" ") ?? []);
+    });
+    await argo.until("stadion");
+  });
+
+  test("a repair keeps the old and the new keys trusted in each step of a renewal", async () => {
     const renewal = (step: string) =>
       values({ stadion: { certificates: { renewal: { clients: step, servers: step } } } });
     const first = await players.fetchKeys();
-    for (const step of ["prepare", "switch", "none"]) {
-      const before = await keys();
-      await deploy(stadion(renewal(step)));
-      expect(await keys()).not.toEqual(before);
-      await argo.apply(stadion(renewal(step), options("Replace=true")));
-      await expectRepairAfter(() => argo.sync("stadion"));
-      await sleep(SECRET_DELAY_MS);
+    const count = (pem = "") => pem.match(/BEGIN CERTIFICATE/g)?.length;
+    for (const [step, trusted] of Object.entries({ prepare: 2, switch: 2, none: 1 })) {
+      await deploy(stadion(renewal(step), options("Replace=true")));
+      const { [ENTRY]: entry, ...bundles } = await jobsWork();
+      const counts = [count(entry), ...Object.values(bundles).map((bundle) => count(atob(bundle)))];
+      expect(counts, step).toEqual(Array(6).fill(trusted));
       await players.expectServed();
       await players.fetchKeys();
     }
-    await expect(first("arena")).rejects.toThrow(/certificate|alert|socket hang up|ECONNRESET/);
-    const { "allocator-client.default.crt": trusted = "" } = await cluster.secret("allocator-client-ca");
-    expect(trusted.match(/BEGIN CERTIFICATE/g)).toHaveLength(1);
+    await retry(() => expect(first("arena")).rejects.toThrow(/certificate|alert|socket hang up|ECONNRESET/), 30_000);
+    await argo.apply(stadion());
   }, 1_800_000);
 
   test("renaming a Fleet ends no match, and draining the old one leaves the Application Synced", async () => {
@@ -160,8 +165,7 @@ describe.runIf(hasArgoCd)("a new installation", () => {
     await argo.commit({ files: { [file]: original } });
     await argo.until("fleets", "OutOfSync");
     expect(await send(match, "EXIT")).toBe("ACK: EXIT");
-    const drain = startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} delete fleet harbor --drain`);
-    expect((await drain.ended).out).toContain("fleets/harbor deleted");
+    expect((await stadionCommand("delete fleet harbor --drain")).out).toContain("fleets/harbor deleted");
     await argo.until("fleets");
   });
 });

@@ -65,7 +65,13 @@ export class ArgoCd {
   /** Leaves what the Applications have deployed. */
   async stop(): Promise<void> {
     await Promise.all(this.#children.map((child) => child.stop()));
-    await this.#cluster.kubectl("delete", "applications", "--all", "--namespace=argocd");
+    // Argo CD adds a finalizer for the pre-delete hook of Agones' chart.
+    const names = await this.#cluster.kubectl("get", "applications", "--namespace=argocd", "--output=name");
+    for (const name of names.split("\n").filter(Boolean)) {
+      const patch = '--patch={"metadata":{"finalizers":null}}';
+      await this.#cluster.kubectl("patch", name, "--namespace=argocd", "--type=merge", patch);
+      await this.#cluster.kubectl("delete", name, "--namespace=argocd");
+    }
   }
 
   /** Replaces folders with copies of others, and writes files. */
@@ -148,6 +154,7 @@ export class ArgoCd {
     const crds = ["application", "appproject"].map((kind) => `--filename=${join(ARGOCD_CRDS, `${kind}-crd.yaml`)}`);
     await this.#cluster.kubectl("apply", "--server-side", ...crds);
     await this.#cluster.kubectl("wait", "--for=condition=Established", ...crds);
+    await this.#cluster.kubectl("delete", "configmap/argocd-cm", "--namespace=argocd", "--ignore-not-found");
     const metadata = (name: string) => ({
       name,
       namespace: "argocd",
