@@ -88,7 +88,8 @@ async function expectRepairAfter(action: () => Promise<unknown>) {
   await retry(async () => expect([await jobsWork(), await keys()]).toEqual(before), REPAIR_WITHIN_MS);
 }
 
-const stadionCommand = (args: string) => startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${args}`).ended;
+const stadionCommand = (args: string) =>
+  startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${args}`).ended;
 const jobId = () => cluster.kubectl("get", "jobs", `--namespace=${SYSTEM}`, "--output=jsonpath={..metadata.uid}");
 
 describe.runIf(hasArgoCd)("a new installation", () => {
@@ -132,7 +133,12 @@ describe.runIf(hasArgoCd)("a new installation", () => {
       await retry(async () => expect((await jobsWork())[name]).toBeUndefined(), 400_000);
       const { out } = await stadionCommand("status");
       expect(out).toContain(name);
-      await cluster.run(out.replaceAll(/\s+/g, " ").match(/"(kubectl delete .*?)"/)?.[1]?.split(" ") ?? []);
+      await cluster.run(
+        out
+          .replaceAll(/\s+/g, " ")
+          .match(/"(kubectl delete .*?)"/)?.[1]
+          ?.split(" ") ?? [],
+      );
     });
     await argo.until("stadion");
   });

@@ -153,7 +153,7 @@ export class ArgoCd {
   async #configure(): Promise<void> {
     const crds = ["application", "appproject"].map((kind) => `--filename=${join(ARGOCD_CRDS, `${kind}-crd.yaml`)}`);
     await this.#cluster.kubectl("apply", "--server-side", ...crds);
-    await this.#cluster.kubectl("wait", "--for=condition=Established", ...crds);
+    await retry(() => this.#cluster.kubectl("wait", "--for=condition=Established", ...crds));
     await this.#cluster.kubectl("delete", "configmap/argocd-cm", "--namespace=argocd", "--ignore-not-found");
     const metadata = (name: string) => ({
       name,
