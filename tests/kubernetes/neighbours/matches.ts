@@ -5,16 +5,18 @@ import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, type Match } from "../pod-cluster/games.ts";
 import type { KarpenterCluster } from "./karpenter-cluster.ts";
 
+type Cluster = Pick<KarpenterCluster, "client" | "nodes">;
+
 /** Simulated matches, and what their players saw. */
 export class Matches {
   /** Matches that were cut or never got a server. */
   readonly failures: string[] = [];
   /** How long each request took to get a server, in milliseconds. */
   readonly waits: number[] = [];
-  readonly #cluster: KarpenterCluster;
+  readonly #cluster: Cluster;
   readonly #playing: Promise<unknown>[] = [];
 
-  constructor(cluster: KarpenterCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 

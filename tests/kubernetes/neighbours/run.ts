@@ -6,9 +6,20 @@ import { buildPreviousRelease, LAST_WITHOUT_SYNC_REPAIR } from "../pod-cluster/p
 import { runAttached, withTemporaryCluster } from "../pod-cluster/temporary.ts";
 import { inOwnNetwork } from "./own-network.ts";
 
-const SUITES: Readonly<Record<string, { readonly programs: readonly Neighbour[]; readonly realPods?: true }>> = {
+interface Suite {
+  /** Compiled on the first run. */
+  readonly programs?: readonly Neighbour[];
+  /** They name the programs that the user provides. */
+  readonly variables?: readonly string[];
+  readonly realPods?: true;
+  readonly upgrades?: true;
+}
+
+const SUITES: Readonly<Record<string, Suite>> = {
   karpenter: { programs: ["karpenter", "kwok"] },
-  "argo-cd": { programs: [], realPods: true },
+  "cluster-autoscaler": { variables: ["CLUSTER_AUTOSCALER"] },
+  "argo-cd": { variables: ["ARGOCD_BINARY", "ARGOCD_CRDS"], realPods: true, upgrades: true },
+  "flux-guide": { variables: ["HELM_CONTROLLER", "KUSTOMIZE_CONTROLLER", "FLUX_CRDS"], realPods: true, upgrades: true },
   flux: { programs: ["flux-health"] },
   "cert-manager": { programs: ["cert-manager"], realPods: true },
 };
@@ -24,15 +35,13 @@ if (unknown !== undefined) {
 
 installTools();
 installEtcd();
-for (const [name, { programs, realPods }] of Object.entries(SUITES)) {
+for (const [name, { programs = [], variables = [], realPods, upgrades }] of Object.entries(SUITES)) {
   if (names.length > 0 && !names.includes(name)) continue;
-  if (name === "argo-cd") {
-    if (!process.env.ARGOCD_BINARY || !process.env.ARGOCD_CRDS) {
-      console.error("Skipping argo-cd, which needs ARGOCD_BINARY and ARGOCD_CRDS. See tests/kubernetes/README.md.");
-      continue;
-    }
-    buildPreviousRelease(LAST_WITHOUT_SYNC_REPAIR);
+  if (!variables.every((variable) => process.env[variable])) {
+    console.error(`Skipping ${name}, which needs ${variables.join(", ")}. See tests/kubernetes/README.md.`);
+    continue;
   }
+  if (upgrades) buildPreviousRelease(LAST_WITHOUT_SYNC_REPAIR);
   for (const program of programs) installNeighbour(program);
   const config = `--config=${import.meta.dirname}/vitest.config.ts`;
   const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", config, `/${name}.test.ts`, ...args];
