@@ -26,7 +26,7 @@ async function setUp(annotations: Record<string, string>) {
     kind: "Secret",
     metadata: { namespace, name: "allocator-client-ca", annotations },
   });
-  const objects = new Map<string, ReturnType<typeof JSON.parse>>();
+  const objects = new Map();
   const writeRegistration = () => {
     for (const name of WEBHOOKS)
       objects.set(name, { metadata: { name, annotations }, webhooks: [{ clientConfig: {} }] });

@@ -211,6 +211,11 @@ describe.runIf(hasArgoCd)("release 0.7.0, with Argo CD's default options", () =>
 
 describe.runIf(hasArgoCd && AGONES_CHART && AGONES_IMAGES)("Agones", () => {
   const agones = () => application("agones", values(smallAgonesValues()));
+  /** The CRDs of some Agones versions never become Synced. */
+  const deployAgones = async () => {
+    await argo.apply(agones());
+    await argo.until("agones", "either");
+  };
   const named = { metadata: { name: "agones" } };
   /** Step 4 of the guide's switch. */
   const switched = (): Application => ({ ...agones(), spec: { ...agones().spec, source: stadion().spec.source } });
@@ -223,7 +228,7 @@ describe.runIf(hasArgoCd && AGONES_CHART && AGONES_IMAGES)("Agones", () => {
 
   test("the switch keeps the keys, and ends Synced and Healthy", async () => {
     cluster.sandbox.ctr("images", "import", AGONES_IMAGES);
-    await deploy(agones());
+    await deployAgones();
     await startPlaying();
     original = await keys();
 
@@ -253,8 +258,8 @@ describe.runIf(hasArgoCd && AGONES_CHART && AGONES_IMAGES)("Agones", () => {
     });
   });
 
-  test("the switch back keeps the keys, and ends Synced and Healthy", async () => {
-    await deploy(agones());
+  test("the switch back keeps the keys, and ends Healthy", async () => {
+    await deployAgones();
     await cluster.untilServing();
     await argo.until("fleets");
     await expectSameKeys();

@@ -121,7 +121,7 @@ export class ArgoCd {
   }
 
   /** Waits until the Application is Healthy, with the given sync status, and no sync has failed or is running. */
-  async until(name: string, sync: "Synced" | "OutOfSync" = "Synced"): Promise<Application> {
+  async until(name: string, sync: "Synced" | "OutOfSync" | "either" = "Synced"): Promise<Application> {
     await this.refresh(name);
     return retry(async () => {
       const app = await this.get(name);
@@ -132,7 +132,7 @@ export class ArgoCd {
       expect(
         [app.status?.sync?.status, health?.status, operationState?.phase, app.operation],
         JSON.stringify({ odd, conditions, message: operationState?.message }),
-      ).toEqual([sync, "Healthy", "Succeeded", undefined]);
+      ).toEqual([sync === "either" ? expect.stringMatching(/Sync/) : sync, "Healthy", "Succeeded", undefined]);
       return app;
     }, SYNC_TIMEOUT_MS);
   }
