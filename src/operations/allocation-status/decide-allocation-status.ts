@@ -21,15 +21,14 @@ import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { decideBadNodes } from "./decide-bad-nodes.ts";
-import { badNodeFinding, decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
+import { badNodeFinding, decideObstacle, type FleetFacts, type Hosts, type Symptom } from "./decide-fleet-cause.ts";
 import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
-import { withLostTrust } from "./decide-lost-trust.ts";
+import { type LostTrust, withLostTrust } from "./decide-lost-trust.ts";
 import { decideFailedMatches } from "./decide-match-cause.ts";
 import { isNotable, type Share, type Shares } from "./decide-notable.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";
 import { expiringCredentials, listsFull, unknownCallers } from "./decide-warnings.ts";
-import type { LostTrust } from "./lost-trust.ts";
 
 export interface AllocationSnapshot extends Hosts {
   readonly fleets: readonly Fleet[];
@@ -63,15 +62,6 @@ const NO_REQUESTS: RequestTotals = {
 /** The ways in which a call ends without a server here. */
 const LOSSES = ["refused", "passedOn"] as const;
 type Loss = (typeof LOSSES)[number];
-
-/** One finding for one fleet, or for none. */
-export interface Symptom {
-  readonly finding: Finding;
-  readonly fleet?: string | undefined;
-  readonly requests: number;
-  readonly matches?: number;
-  readonly ongoing: boolean;
-}
 
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export function decideAllocationStatus(snapshot: AllocationSnapshot): AllocationStatus {

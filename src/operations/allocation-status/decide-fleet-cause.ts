@@ -41,6 +41,15 @@ export interface Hosts {
 /** Findings with the same `subject` and reason are one cause. */
 export type Finding = Pick<Cause, "reason" | "message" | "advice" | "command"> & { readonly subject: string };
 
+/** One finding for one fleet, or for none. */
+export interface Symptom {
+  readonly finding: Finding;
+  readonly fleet?: string | undefined;
+  readonly requests: number;
+  readonly matches?: number;
+  readonly ongoing: boolean;
+}
+
 const MAX_NAMED = 3;
 
 export const counted = (count: number, one: string): string => `${count} ${one}${count === 1 ? "" : "s"}`;

@@ -1,7 +1,16 @@
 /** Names erased CA bundles and an emptied trust list as the cause of the failures that follow from them. */
-import type { Symptom } from "./decide-allocation-status.ts";
-import type { Finding } from "./decide-fleet-cause.ts";
-import type { Dependent, LostTrust } from "./lost-trust.ts";
+import type { Finding, Symptom } from "./decide-fleet-cause.ts";
+
+/** What fails while a registration has no CA bundle. */
+type Dependent = "servers" | "allocationApi" | "passthroughPorts";
+
+export interface LostTrust {
+  /** Of the installation. */
+  readonly namespace: string;
+  readonly withoutBundle: readonly { readonly name: string; readonly dependent: Dependent }[];
+  /** Set if `allocator-client-ca` has no entry. `wasFilled`: it still has the certificate Job's record of its entries. */
+  readonly emptyTrustList?: { readonly wasFilled: boolean } | undefined;
+}
 
 const EFFECTS: Readonly<Record<Dependent, string>> = {
   servers: "No server can be created.",

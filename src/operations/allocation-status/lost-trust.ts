@@ -3,6 +3,7 @@ import { builtIn, SECRETS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { StatusError } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
+import type { LostTrust } from "./decide-lost-trust.ts";
 
 /** How the API server reaches a webhook or an aggregated API. */
 interface Target {
@@ -14,17 +15,6 @@ interface Target {
 interface Registration extends KubeObject {
   readonly spec?: Target;
   readonly webhooks?: readonly { readonly clientConfig?: Target }[];
-}
-
-/** What fails while a registration has no CA bundle. */
-export type Dependent = "servers" | "allocationApi" | "passthroughPorts";
-
-export interface LostTrust {
-  /** Of the installation. */
-  readonly namespace: string;
-  readonly withoutBundle: readonly { readonly name: string; readonly dependent: Dependent }[];
-  /** Set if `allocator-client-ca` has no entry. `wasFilled`: it still has the certificate Job's record of its entries. */
-  readonly emptyTrustList?: { readonly wasFilled: boolean } | undefined;
 }
 
 const registration = (group: string, kind: string) =>
