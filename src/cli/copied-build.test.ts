@@ -184,7 +184,10 @@ test("every link is guarded, and a release may add links or reach them in anothe
   expect(await release()).toMatchObject(accepted);
   rmSync("build/zone");
   symlinkSync("../mods", "build/zone");
-  expect(await release()).toMatchObject({ code: ACCEPTED, err: expect.stringMatching(/world leads to .+?mods instead of/) });
+  expect(await release()).toMatchObject({
+    code: ACCEPTED,
+    err: expect.stringMatching(/world leads to .+?mods instead of/),
+  });
 });
 
 test("an undo and an apply guard a linked file too", async () => {
@@ -210,7 +213,7 @@ test("an undo and an apply guard a linked file too", async () => {
 
 test("run and undo warn of a script that starts code in the original folder", async () => {
   const { release, run, client, fleet, home } = await setUp();
-  const warning = expect.stringContaining(`game loads code from ${home}/build itself`);
+  const warning = expect.stringContaining(`game may load code from ${home}/build itself`);
   writeFileSync("build/game", `#!/bin/sh\ncd "${home}/build"\n`);
   expect(await release()).toMatchObject({ code: ACCEPTED, err: warning });
   await recordRevision(client, await fleet(), 1);

@@ -56,9 +56,9 @@ async function main(): Promise<boolean> {
   if (missing.length > 0) return skip("Tests with real Pods", missing) && runTests(vitestArgs("--project=!pods"));
   // The cluster has no outside network. Building earlier releases downloads packages, as do some tests without Pods.
   try {
-    if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams}.full.test.ts"))
+    if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams,processor}.full.test.ts"))
       PREVIOUS_RELEASES.forEach(buildPreviousRelease);
-    if (!smoke && selectsPodTests("{regions,processor}.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
+    if (!smoke && selectsPodTests("regions.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
     if (!smoke && selectsPodTests("reuse.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_REUSE);
   } catch (error) {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);

@@ -96,6 +96,9 @@ function games(pids: readonly number[]): string {
   return `${pids.length} game ${pids.length === 1 ? "server" : "servers"}${processes}`;
 }
 
+const agentState = (agent: AgentIdentity | undefined, hangs: boolean): { state: string; pid?: number } =>
+  agent ? { state: "running", pid: agent.pid } : { state: hangs ? "not answering" : "not running" };
+
 async function statusOfCluster(session: Session, output: OutputFormat): Promise<void> {
   await using connection = session.connect();
   const { client, dataDir } = connection;
@@ -148,7 +151,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     controlPlane: "running",
     ...(await readEndpoints(dataDir)),
     ...(!kubernetes && {
-      nodeAgent: agent ? { state: "running", pid: agent.pid } : { state: hangs ? "not answering" : "not running" },
+      nodeAgent: agentState(agent, hangs),
     }),
     ...(pendingUpgrade && { pendingUpgrade }),
     nodes: nodes.map(({ metadata, status }) => ({

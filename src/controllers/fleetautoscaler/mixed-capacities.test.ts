@@ -133,7 +133,9 @@ test.for<[string, (world: World) => Promise<unknown>]>([
   expect(free + (await slotsIn(world, "Allocated"))).toBeLessThanOrEqual(400 + 64);
 });
 
-test("games that set their capacity just after Ready() refill their buffer in two syncs", { tags: "slow" }, async () => {
+test("games that set their capacity just after Ready() refill their buffer in two syncs", {
+  tags: "slow",
+}, async () => {
   const policy = { type: "Counter", counter: { key: "rooms", bufferSize: 60, maxCapacity: 100_000n } } as const;
   const { world, pass } = await policyFleet({ policy, sync, slots: { kind: "counters", template: 1000n } });
   const games = async () => {

@@ -3,10 +3,12 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
+import type { Event } from "#api/core/event.ts";
 import { INERT_KINDS } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import { EVENTS } from "#api/core/resources.ts";
-import { GAME_EXITED, takenPortWarning } from "#api/core/supervision.ts";
+import { GAME_EXITED, PORT_TAKEN, takenPortWarning } from "#api/core/supervision.ts";
+import { generatedName } from "#api/meta/names.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
@@ -54,7 +56,15 @@ export async function clusterWarnings(
   const add = (object: string, messages: readonly string[]): void => {
     for (const message of messages) found.set(`${object} ${message}`, { object, message });
   };
-  for (const fleet of fleets) add(`Fleet ${objectKey(fleet)}`, serverWarnings(fleet.spec.template.spec, true, machine));
+  const names = new Set(servers.map(objectKey));
+  const clashes = (events?.items ?? []).filter(
+    ({ reason, involvedObject }) => reason === PORT_TAKEN && !names.has(objectKey({ metadata: involvedObject })),
+  );
+  for (const fleet of fleets)
+    add(`Fleet ${objectKey(fleet)}`, [
+      ...serverWarnings(fleet.spec.template.spec, true, machine),
+      ...failedOnPorts(fleet, clashes),
+    ]);
   for (const server of servers.filter((each) => !isDevelopment(each))) {
     const { namespace, labels, uid } = server.metadata;
     const fleet = labels?.[FLEET_LABEL];
@@ -66,7 +76,6 @@ export async function clusterWarnings(
       ...(eventsByUid.get(uid) ?? []).map(({ message = "" }) => message),
     ]);
   }
-  const names = new Set(servers.map(objectKey));
   for (const { namespace, pod, takenPorts = [] } of containers) {
     const key = `${namespace}/${pod}`;
     add(`${names.has(key) ? "GameServer" : "Pod"} ${key}`, takenPorts.map(takenPortWarning));
@@ -76,4 +85,14 @@ export async function clusterWarnings(
       add(`${type.kind} ${type.namespaced ? objectKey(item) : item.metadata.name}`, [inertKindWarning(type)]);
   }
   return [...found.values()];
+}
+
+/** A game that exits on a taken port leaves only an event, and its fleet looks like a broken build. */
+function failedOnPorts({ metadata, spec, status }: Fleet, clashes: readonly Event[]): readonly string[] {
+  const { readyReplicas = 0, allocatedReplicas = 0, reservedReplicas = 0, rollout } = status ?? {};
+  if (readyReplicas + allocatedReplicas + reservedReplicas >= (spec.replicas ?? 0)) return [];
+  const prefix = generatedName(`${rollout?.gameServerSet}-`, "");
+  return clashes.flatMap(({ involvedObject: { namespace, name }, message = "" }) =>
+    namespace === metadata.namespace && name?.startsWith(prefix) ? message : [],
+  );
 }

@@ -21,6 +21,10 @@ const SHELL_SHEBANG = /^#!.*\b(ba|da|k|z|a)?sh\b/;
 /** Of a file without a shebang that a shell may read. */
 const SHELL_NAME = /^[^.]+$|\.(sh|bash|env|bat|cmd|ps1)$/;
 
+/** A script may name the folder for its saves instead, which a relative path would put in the copy. */
+const SCRIPT_REMEDY =
+  "Use relative paths for code, but never for saves, because each copy is deleted. If it names that folder for saves, move them out of it";
+
 /** One warning for each remedy. `source` is the original folder, and `command` is the game's. Never rejects. */
 export async function originalCodeWarnings(
   source: string,
@@ -34,7 +38,8 @@ export async function originalCodeWarnings(
   }
   return [...Map.groupBy(found, ([, remedy]) => remedy)].map(([remedy, files]) => {
     const others = files.length > 1 ? ` (and ${files.length - 1} more)` : "";
-    return `${files[0]?.[0]}${others} loads code from ${source} itself, and not from the server's copy. So a rebuild changes every revision, and an undo does not restore that code. ${remedy}`;
+    const loads = remedy === SCRIPT_REMEDY ? "may load" : "loads";
+    return `${files[0]?.[0]}${others} ${loads} code from ${source} itself, and not from the server's copy. So a rebuild changes every revision, and an undo does not restore that code. ${remedy}`;
   });
 }
 
@@ -100,7 +105,7 @@ function filesNamed(word: string, byName: ReadonlyMap<string, readonly TreeEntry
 }
 
 function scriptRemedy(root: string, path: string): string {
-  if (!statOf(join(root, dirname(path), "../pyvenv.cfg"))) return "Use relative paths in it";
+  if (!statOf(join(root, dirname(path), "../pyvenv.cfg"))) return SCRIPT_REMEDY;
   const python = join(dirname(path), "python");
   return basename(path).startsWith("activate")
     ? `Do not activate the virtualenv, but start the game with ${python}`

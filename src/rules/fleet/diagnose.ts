@@ -39,7 +39,7 @@ export const startProblemWith = (
 /** Why the API refuses a set's servers or Pods. It includes Pods that are still being retried, so it is only for reports. */
 export function reportedRefusal(set: GameServerSet | undefined): StartProblem | undefined {
   const { reason, message = "" } = conditionOf(set?.status?.conditions, "Available") ?? {};
-  return reason === "CreationRefused" ? { reason, detail: message } : undefined;
+  return reason === "CreationRefused" ? (startProblemWith(set, reason) ?? { reason, detail: message }) : undefined;
 }
 
 /** True if some of a set's servers fit on no node. */

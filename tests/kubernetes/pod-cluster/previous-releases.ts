@@ -21,6 +21,7 @@ function previousRelease(version: string, commit: string, tag = version): Previo
 }
 
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
+  previousRelease("0.7.0", "94c3b40b", "0.7.0-released"),
   previousRelease("0.6.0", "177e375b", "0.6.0-released"),
   previousRelease("0.5.0", "58bcbfd4", "0.5.0-released"),
   previousRelease("0.4.0", "0535ef58", "0.4.0-released"),

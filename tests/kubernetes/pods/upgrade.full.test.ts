@@ -116,7 +116,7 @@ test.each(UPGRADES)(
   },
 );
 
-test.each(["0.6.0", "0.5.0", "0.4.0"])(
+test.each(["0.7.0", "0.6.0", "0.5.0", "0.4.0"])(
   "runners and SDK servers of %s survive an upgrade and a rollback",
   async (old) => {
     const from = PREVIOUS_RELEASES.find(({ version }) => version === old);

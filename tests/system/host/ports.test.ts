@@ -11,7 +11,7 @@ import { runOf } from "#rules/gameserver/reuse.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { ownPorts, ROOT, useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { fleet, gameSpec } from "#tests/process-harness/manifests.ts";
+import { fleet, gameSpec, IMAGE } from "#tests/process-harness/manifests.ts";
 import { killAll } from "#tests/process-harness/processes.ts";
 
 const [, range = "", ...sdkPorts] = ownPorts();
@@ -59,6 +59,19 @@ describe.runIf(process.platform === "linux")("on a range of four ports", () => {
     removeLater("gameserver fixed");
     await cluster.server("fixed");
     expect(await cluster.stadion("status")).toContain(`GameServer default/fixed: ${taken(FIRST + 9)}`);
+  });
+
+  test("status names the taken port of a fleet whose games exit", async () => {
+    await occupy(FIRST + 9);
+    const ports = [{ portPolicy: "Static", hostPort: FIRST + 9, containerPort: 7654 }];
+    const containers = [{ name: "game", image: IMAGE, command: ["/bin/false"] }];
+    const manifest = JSON.parse(fleet("failing"));
+    manifest.spec.template.spec = { ports, template: { spec: { containers } } };
+    await cluster.stadion("apply -f -", { input: JSON.stringify(manifest) });
+    removeLater("fleet failing");
+    await eventually(async () =>
+      expect(await cluster.stadion("status")).toContain(`Fleet default/failing: ${taken(FIRST + 9)}`),
+    );
   });
 
   test("each run of a reused server is judged by itself", async () => {
