@@ -254,6 +254,9 @@ describe.runIf(hasArgoCd && AGONES_CHART && AGONES_IMAGES)("Agones", () => {
       const objects = "secrets,apiservices,validatingwebhookconfigurations,mutatingwebhookconfigurations";
       const selector = "--selector=app=agones";
       await cluster.kubectl("label", objects, selector, `--namespace=${SYSTEM}`, "--overwrite", "chart=edited");
+      await retry(async () => expect(await cluster.kubectl("get", objects, "-A", "--selector=chart=edited")).toBe(""));
+      // After a client-side apply without the Job, only a whole sync gets the trust list Synced.
+      if (syncOptions.length === 0) await argo.sync("agones");
       await argo.until("agones");
     });
   });
