@@ -17,7 +17,7 @@ const INTERVAL_MS = 2000;
 const managersOf = ({ metadata }: KubeObject): readonly JsonObject[] =>
   (metadata as { readonly managedFields?: readonly JsonObject[] }).managedFields ?? [];
 
-const isArgoCd = ({ manager }: JsonObject): boolean => String(manager).startsWith("argocd-");
+const isArgoCd = ({ manager }: JsonObject): boolean => String(manager).startsWith("argocd");
 
 const isSynced = ({ object }: CompletedObject): boolean =>
   object.metadata.annotations?.[TRACKING_ID] !== undefined || managersOf(object).some(isArgoCd);

@@ -249,7 +249,8 @@ describe.runIf(hasArgoCd && AGONES_CHART && AGONES_IMAGES)("Agones", () => {
     await argo.sync("agones");
     await argo.until("agones");
     await expectNothingErased(async () => {
-      await deploy(stadion(named, options(...syncOptions)));
+      await argo.apply(stadion(named, options(...syncOptions)));
+      await argo.until("agones", "either");
       // selfHeal now applies these objects, without running the Job.
       const objects = "secrets,apiservices,validatingwebhookconfigurations,mutatingwebhookconfigurations";
       const selector = "--selector=app=agones";
