@@ -24,6 +24,7 @@ const COPIES: readonly Copy[] = [
   { files: ["deploy/helm/stadion/Chart.yaml"], prefix: /^appVersion: / },
   { files: ["deploy/manifests/**/*.yaml"], prefix: /chart: stadion-/ },
   { files: ["{deploy/manifests,docs,examples}/**/*.{md,yaml}"], prefix: /localhost\/stadion-[a-z-]+:(?=\d)/ },
+  { files: ["examples/gitops/flux/stadion.yaml"], prefix: /ref: \{ tag: / },
   { files: ["docker-bake.hcl"], prefix: /variable "TAG" \{\s+default = "/ },
   { files: ["sdks/cpp/CMakeLists.txt"], prefix: /^project\(agones VERSION / },
   { files: ["sdks/csharp/AgonesSDK.csproj", "clients/csharp/Stadion.Client.csproj"], prefix: /<Version>/ },

@@ -20,8 +20,10 @@ function previousRelease(version: string, commit: string, tag = version): Previo
   return { version, tag, commit, folder, chart, images };
 }
 
+export const LAST_WITHOUT_SYNC_REPAIR: PreviousRelease = previousRelease("0.7.0", "94c3b40b", "0.7.0-released");
+
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
-  previousRelease("0.7.0", "94c3b40b", "0.7.0-released"),
+  LAST_WITHOUT_SYNC_REPAIR,
   previousRelease("0.6.0", "177e375b", "0.6.0-released"),
   previousRelease("0.5.0", "58bcbfd4", "0.5.0-released"),
   previousRelease("0.4.0", "0535ef58", "0.4.0-released"),
@@ -32,7 +34,6 @@ export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
 
 export const LAST_RELEASE = PREVIOUS_RELEASES[0] as PreviousRelease;
 export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
-export const LAST_WITHOUT_SYNC_REPAIR: PreviousRelease = previousRelease("0.7.0", "94c3b40b", "0.7.0-released");
 
 /** The path of an archive with only the chart of a commit. */
 export function releasedChart(commit: string): string {
