@@ -33,7 +33,7 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
     const key = objectKey(server);
     if (isDevelopment(server)) return;
     if (!specChecks.has(key)) specChecks.set(key, 0);
-    // A reused server's next run is checked anew.
+    // A reused server's next run is checked again.
     if (!acceptsPlayers(server)) for (const checks of [portChecks, secondChecks]) checks.delete(key);
     else if (!portChecks.has(key)) portChecks.set(key, 0);
   };
