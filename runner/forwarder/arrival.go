@@ -45,3 +45,12 @@ func (a *arrivalReader) Read(into []byte) (count int, err error) {
 }
 
 func (a *arrivalReader) last() time.Time { return *a.arrived.Load() }
+
+// hasData is true once the game has sent anything, even if it has not been read yet.
+func (a *arrivalReader) hasData() bool {
+	waiting := 0
+	_ = a.raw.Control(func(fd uintptr) {
+		waiting, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	})
+	return waiting > 0 || a.arrived.Load() != nil
+}

@@ -88,22 +88,19 @@ func (listener linkListener) Accept() (net.Conn, error) {
 }
 
 // add returns the link that has been idle longest if there are now too many, so that leaked connections lock no game out.
-// It adds nothing while only new links are idle.
+// It adds nothing while that link's first request is still being read.
 func (f *forwarder) add(l *link) (excess *link, isAdded bool) {
 	f.Lock()
 	defer f.Unlock()
 	l.firstRun, l.idleSince = f.run, time.Now()
 	if len(f.links) >= maxConnections {
 		excess = l
-		hasNew := false
 		for _, other := range f.links {
-			if !other.hasCalled && time.Since(other.idleSince) < firstCallTime {
-				hasNew = true
-			} else if other.calls == 0 && other.idleSince.Before(excess.idleSince) {
+			if other.calls == 0 && other.idleSince.Before(excess.idleSince) {
 				excess = other
 			}
 		}
-		if excess == l && hasNew {
+		if excess != l && !excess.hasCalled && time.Since(excess.idleSince) < firstCallTime && excess.arrivals.hasData() {
 			return nil, false
 		}
 	}

@@ -61,8 +61,6 @@ func listen(address string) (net.Listener, error) {
 			return raw.Control(func(fd uintptr) {
 				// For the arrivalReader.
 				_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_TIMESTAMPNS, 1)
-				// Wakes the forwarder once for a connection and its request.
-				_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_DEFER_ACCEPT, 1)
 			})
 		},
 	}
