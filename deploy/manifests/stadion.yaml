@@ -1281,7 +1281,7 @@ metadata:
     release: agones-manual
   annotations:
     argocd.argoproj.io/sync-options: Force=true,Replace=true
-    checksum/registration: 7ffdcb87
+    checksum/registration: b3e3ddcf
 spec:
   template:
     spec:

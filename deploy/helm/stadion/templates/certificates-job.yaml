@@ -62,7 +62,10 @@ and one to the webhooks, since a new one has no CA bundle. */}}
 {{- /* Argo CD recreates the Job in each sync, which repairs what the sync erased. The checksum makes it do so with ApplyOutOfSyncOnly too. */}}
 {{- $registration := list }}
 {{- range list $agones.controller $agones.extensions }}
-  {{- $registration = append $registration (pick . "allocationApiService" "validatingWebhook" "mutatingWebhook") }}
+  {{- range list .allocationApiService .validatingWebhook .mutatingWebhook }}
+    {{- $settings := . | default dict }}
+    {{- $registration = append $registration (list ($settings.annotations | default dict) ($settings.disableCaBundle | default false)) }}
+  {{- end }}
 {{- end }}
 {{- $annotations := dict "argocd.argoproj.io/sync-options" "Force=true,Replace=true" "checksum/registration" (toJson $registration | sha256sum | trunc 8) }}
 ---
