@@ -1,5 +1,7 @@
 import { defineConfig } from "vitest/config";
 
+const IS_LINUX = process.platform === "linux";
+
 export const nativeModules = {
   // Node loads the sources itself, because Vite's own modules make every call across files slower.
   experimental: { viteModuleRunner: false, nodeLoader: false },
@@ -12,7 +14,10 @@ export default defineConfig({
   test: {
     // Half of what a system test does is to wait; four files at once keep two cores busy.
     maxWorkers: 4,
-    tags: [{ name: "slow", description: "Left out of a plain `npm test`. See tests/README.md.", timeout: 120_000 }],
+    tags: [
+      { name: "slow", description: "Left out of a plain `npm test`. See tests/README.md.", timeout: 120_000 },
+      { name: "linux", description: "Skipped on other systems.", ...(!IS_LINUX && { skip: true }) },
+    ],
     slowTestThreshold: 5_000,
     projects: [
       {
