@@ -1,4 +1,4 @@
-# See docs/releasing.md.
+# See maintainers/releasing.md.
 version: 2
 updates:
   # The pinned Node.js. Dependabot reads neither a `file:` dependency from the root nor the Dockerfile's ARG, so it changes only

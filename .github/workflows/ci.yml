@@ -1,4 +1,4 @@
-# See docs/releasing.md. release.yml calls this workflow and publishes its artifacts.
+# See maintainers/releasing.md. release.yml calls this workflow and publishes its artifacts.
 name: CI
 
 on:

@@ -1,4 +1,4 @@
-# See docs/releasing.md. Jobs that can write only upload what CI built, apart from the images. Their build runs inside BuildKit,
+# See maintainers/releasing.md. Jobs that can write only upload what CI built, apart from the images. Their build runs inside BuildKit,
 # without the job's tokens.
 name: Release
 

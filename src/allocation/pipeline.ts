@@ -1,4 +1,4 @@
-/** The steps of every allocation request, in order. docs/allocation-path.md follows a request through them. */
+/** The steps of every allocation request, in order. maintainers/allocation-path.md follows a request through them. */
 
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";

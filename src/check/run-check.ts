@@ -1,4 +1,4 @@
-/** Plays real matches on a cluster, from this machine. docs/adr/0029-a-check-plays-real-matches.md gives the reasons for its design. */
+/** Plays real matches on a cluster, from this machine. maintainers/adr/0029-a-check-plays-real-matches.md gives the reasons for its design. */
 import { setMaxListeners } from "node:events";
 import { messageOf } from "#runtime/describe-error.ts";
 import { checkFleet } from "./check-fleet.ts";

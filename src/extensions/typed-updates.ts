@@ -1,6 +1,6 @@
 /**
  * A *typed update* is written through Agones' Go types, which drop Stadion's fields and add empty values. Admission undoes
- * both, so that the update changes only what its author changed. docs/adr/0025 gives the reasons for these rules.
+ * both, so that the update changes only what its author changed. maintainers/adr/0025 gives the reasons for these rules.
  */
 import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";

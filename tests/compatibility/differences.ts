@@ -1,4 +1,4 @@
-/** Where the previous release's tests may differ from this checkout. See docs/releasing.md. */
+/** Where the previous release's tests may differ from this checkout. See maintainers/releasing.md. */
 import type { Difference, Edit } from "./edits.ts";
 
 export const SINCE = "0.7.0";

@@ -3,7 +3,7 @@
  * system and client tests against this checkout's programs, and then its client tests against this checkout's clients.
  *
  * A filter is part of a test file's path, and `-t` selects tests by name. `--clients` runs one of the two parts.
- * The accepted differences are in tests/compatibility/differences.ts. See docs/releasing.md.
+ * The accepted differences are in tests/compatibility/differences.ts. See maintainers/releasing.md.
  */
 import { parseArgs } from "node:util";
 import { ROOT } from "#tests/conformance/workspace.ts";
@@ -60,7 +60,7 @@ delete process.env.UPGRADE_FROM;
 delete process.env.STADION_CONFORMANCE;
 try {
   const totals = compare();
-  if (totals.failed > 0) console.log("Fix each break, or list the difference as docs/releasing.md describes.");
+  if (totals.failed > 0) console.log("Fix each break, or list the difference as maintainers/releasing.md describes.");
   else if (totals.passed === 0) console.log("No test ran.");
   process.exitCode = reportTotals(totals) ? 0 : 1;
 } catch (error) {

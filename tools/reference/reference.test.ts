@@ -93,9 +93,12 @@ test("labels and annotations: every annotation of game servers has a rule in rul
 
 describe("links", () => {
   test("relative links and anchors resolve in every Markdown file", () => {
-    const files = globSync(["*.md", "{docs,deploy,examples}/**/*.md", "{sdks,clients,tests}/{,*/}README.md"], {
-      cwd: ROOT,
-    });
+    const files = globSync(
+      ["*.md", "{docs,maintainers,deploy,examples}/**/*.md", "{sdks,clients,tests}/{,*/}README.md"],
+      {
+        cwd: ROOT,
+      },
+    );
     expect(files).toContain("README.md");
     expect(files.flatMap((file) => brokenLinks(join(ROOT, file)).map((link) => `${file}: ${link}`))).toEqual([]);
   });

@@ -6,7 +6,7 @@
  * - A request is lost if its caller leaves, or it is refused for lack of time.
  * - A probe is a call that starts against these rules, to measure the API server again.
  *
- * Times are monotonic milliseconds. docs/adr/0012-overload-is-refused-early.md says why each rule is needed.
+ * Times are monotonic milliseconds. maintainers/adr/0012-overload-is-refused-early.md says why each rule is needed.
  */
 import { LRUCache } from "lru-cache";
 import type { Clock } from "#runtime/clock.ts";

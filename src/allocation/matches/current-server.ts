@@ -1,4 +1,4 @@
-/** Gives a request with a match ID its current server, or a replacement. docs/adr/0027-a-match-id-has-one-current-server.md has the rules. */
+/** Gives a request with a match ID its current server, or a replacement. maintainers/adr/0027-a-match-id-has-one-current-server.md has the rules. */
 
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXCLUDED_SERVERS } from "#api/allocation/limits.ts";

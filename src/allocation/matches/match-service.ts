@@ -1,4 +1,4 @@
-/** Builds the match service on a cache of GameServers. docs/adr/0020-matches-are-found-on-their-servers.md has its design. */
+/** Builds the match service on a cache of GameServers. maintainers/adr/0020-matches-are-found-on-their-servers.md has its design. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import type { Client } from "#kube/client.ts";

@@ -1,4 +1,4 @@
-/** Chooses among the Pods of a headless Service. docs/adr/0010-leader-write-fence.md says why a standby may serve. */
+/** Chooses among the Pods of a headless Service. maintainers/adr/0010-leader-write-fence.md says why a standby may serve. */
 import { lookup } from "node:dns/promises";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";

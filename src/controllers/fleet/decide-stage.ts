@@ -1,4 +1,4 @@
-/** The stages of a rollout, and how each sizes the sets. `docs/adr/0011-releases-keep-their-state-in-the-fleet.md` has the diagram. */
+/** The stages of a rollout, and how each sizes the sets. `maintainers/adr/0011-releases-keep-their-state-in-the-fleet.md` has the diagram. */
 
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";

@@ -1,4 +1,4 @@
-/** A request's `matchId`. docs/adr/0020-matches-are-found-on-their-servers.md has the reasons. */
+/** A request's `matchId`. maintainers/adr/0020-matches-are-found-on-their-servers.md has the reasons. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { matchKeyOf, matchMetadata } from "../match/names.ts";
 import { fleetsNamedBy } from "./selectors.ts";

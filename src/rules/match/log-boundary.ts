@@ -1,4 +1,4 @@
-/** The lines in an SDK server's log that divide its game's output among matches. docs/adr/0028-the-node-divides-a-log-among-matches.md has the reasons. */
+/** The lines in an SDK server's log that divide its game's output among matches. maintainers/adr/0028-the-node-divides-a-log-among-matches.md has the reasons. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { runOf } from "../gameserver/reuse.ts";
 import { goesOn, namesOf } from "./decide-match.ts";

@@ -1,4 +1,4 @@
-/** What allocators have decided about a server for each of its match IDs. docs/adr/0027-a-match-id-has-one-current-server.md has the rules. */
+/** What allocators have decided about a server for each of its match IDs. maintainers/adr/0027-a-match-id-has-one-current-server.md has the rules. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { annotate } from "./edit.ts";
 import { MARKS_ANNOTATION, NONCE_ANNOTATION } from "./keys.ts";

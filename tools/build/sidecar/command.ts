@@ -1,4 +1,4 @@
-/** How the SDK image starts the sidecar; see docs/adr/0015-the-sidecar-starts-from-a-code-cache.md. */
+/** How the SDK image starts the sidecar; see maintainers/adr/0015-the-sidecar-starts-from-a-code-cache.md. */
 
 /** The files of the sidecar, which lie beside the other bundles. */
 export const SIDECAR_FILES = {
