@@ -5,8 +5,8 @@
  */
 import { env } from "node:process";
 import fc from "fast-check";
-import { test } from "vitest";
-import { runScenario, scenarios } from "#tests/controller-harness/scenario.ts";
+import { expect, test } from "vitest";
+import { runScenario, scenarios, soakScenario } from "#tests/controller-harness/scenario.ts";
 
 test("invariants hold in every scenario, and every fleet converges to its spec", async () => {
   await fc.assert(
@@ -18,3 +18,8 @@ test("invariants hold in every scenario, and every fleet converges to its spec",
     },
   );
 }, 3_600_000);
+
+test("a seed of the soak determines its whole run", async () => {
+  const scenario = { ...soakScenario(806145781), faultRate: 0.4 };
+  expect(await runScenario(scenario)).toEqual(await runScenario(scenario));
+});

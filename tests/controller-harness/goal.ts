@@ -1,5 +1,5 @@
 /** The state that a fleet must converge to once the faults stop. */
-import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
@@ -20,12 +20,9 @@ export async function missingConvergence(world: World, name: string): Promise<st
   const of = (owner: GameServerSet) => servers.filter((server) => isControlledBy(server, owner));
   let held = 0;
   for (const old of sets.filter((each) => each !== set)) {
-    const busy = count(of(old), "Allocated", "Reserved");
-    // Without RollingUpdateFix, an old set may keep its replicas while its servers are in use.
-    const kept = world.gates.RollingUpdateFix ? 0 : busy;
-    if (busy === 0 || busy !== of(old).length || old.spec.replicas > kept)
+    if (!mayRemain(world, fleet, old, of(old)))
       return `old set ${old.metadata.name} wants ${old.spec.replicas} and has ${states(of(old))}`;
-    held += busy;
+    held += of(old).length;
   }
   const wanted = Math.max(0, (fleet.spec.replicas ?? 0) - held);
   const busy = count(of(set), "Allocated", "Reserved");
@@ -48,6 +45,21 @@ export async function missingConvergence(world: World, name: string): Promise<st
   const orphans = pods.filter((pod) => !servers.some((server) => isControlledBy(pod, server)));
   if (orphans.length > 0) return `${orphans.length} Pods have lost their servers`;
   return pods.length === servers.length ? undefined : `${servers.length} servers have ${pods.length} Pods`;
+}
+
+/** Whether an old set has no idle server, and a reason to exist with its replicas. */
+function mayRemain({ gates }: World, fleet: Fleet, old: GameServerSet, servers: readonly GameServer[]): boolean {
+  const busy = count(servers, "Allocated", "Reserved");
+  if (busy !== servers.length) return false;
+  const { replicas = 0 } = fleet.spec;
+  const rollout = fleet.status?.rollout;
+  const isStable = old.metadata.name === rollout?.stableGameServerSet;
+  // A fleet at zero keeps its stable set, to fall back on when it reopens.
+  if (busy === 0) return isStable && replicas === 0 && old.spec.replicas === 0;
+  // The stable set carries a blocked rollout. If its matches fill the fleet, no new server can end that.
+  if (isStable && rollout?.phase === "Blocked" && busy >= replicas && old.spec.replicas <= replicas) return true;
+  // Without RollingUpdateFix, an old set may keep its replicas while its servers are in use.
+  return old.spec.replicas <= (gates.RollingUpdateFix ? 0 : busy);
 }
 
 const states = (servers: readonly GameServer[]): string =>

@@ -69,7 +69,7 @@ export class Nodes {
       else if (this.gamesBecomeReady && server.status?.state === "Scheduled" && running.has(objectKey(server)))
         await this.setState(server, "RequestReady");
       else if (this.gamesEnd === "FailedWhenReady" && server.status?.state === "Ready")
-        await tried(this.#client.get(PODS, "default", name).then((pod) => this.endGame(pod, "Failed")));
+        await tried(this.#crash(name));
       else if (this.sdkServersReply && running.has(objectKey(server))) await this.#reply(server);
     }
   }
@@ -85,6 +85,12 @@ export class Nodes {
     await this.setStatus(pod, { phase: "Running", podIPs: [{ ip: "10.8.0.1" }] });
     if (this.gamesEnd === "Failed" || this.gamesEnd === "Succeeded")
       await this.endGame(await this.#client.get(PODS, "default", pod.metadata.name ?? ""), this.gamesEnd);
+  }
+
+  /** A kubelet never changes the phase of a Pod that has succeeded. */
+  async #crash(name: string): Promise<void> {
+    const pod = await this.#client.get(PODS, "default", name);
+    if (pod.status?.phase !== "Succeeded") await this.endGame(pod, "Failed");
   }
 
   endGame(pod: Pod, phase: "Failed" | "Succeeded"): Promise<boolean> {

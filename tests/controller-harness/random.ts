@@ -8,3 +8,14 @@ export function seededRandom(seed: number): () => number {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   };
 }
+
+/** Runs `body` with a seeded `Math.random`, which the product uses for jitter wherever it is given no other source. */
+export async function withSeededJitter<T>(seed: number, body: () => Promise<T>): Promise<T> {
+  const { random } = Math;
+  Math.random = seededRandom(seed);
+  try {
+    return await body();
+  } finally {
+    Math.random = random;
+  }
+}

@@ -17,7 +17,7 @@ import { Faults, MAX_DELAY_MS } from "./faults.ts";
 import { missingConvergence } from "./goal.ts";
 import { cordon, restore, SPOT_TAINT, taint } from "./node-changes.ts";
 import { PlayerOracle } from "./player-oracle.ts";
-import { seededRandom } from "./random.ts";
+import { seededRandom, withSeededJitter } from "./random.ts";
 import type { ReleaseScenario, Step } from "./release-steps.ts";
 import { canServe, FLEET, freeRooms, Traffic } from "./traffic.ts";
 import { Witness } from "./witness.ts";
@@ -26,7 +26,10 @@ import { openWorld, type World } from "./world.ts";
 const ROOMS = 3;
 
 /** Throws if an invariant or a property is violated, or if the fleet does not settle on a working version once the faults stop. */
-export async function playReleases(scenario: ReleaseScenario): Promise<void> {
+export const playReleases = (scenario: ReleaseScenario): Promise<void> =>
+  withSeededJitter(scenario.seed, () => play(scenario));
+
+async function play(scenario: ReleaseScenario): Promise<void> {
   const faults = new Faults(0, seededRandom(scenario.seed));
   let witness: Witness | undefined;
   const world = await openWorld({

@@ -9,7 +9,7 @@ import { fleetOf, templateOf } from "./changes.ts";
 import { Faults, MAX_DELAY_MS } from "./faults.ts";
 import { missingConvergence } from "./goal.ts";
 import { tried } from "./nodes.ts";
-import { seededRandom } from "./random.ts";
+import { seededRandom, withSeededJitter } from "./random.ts";
 import { Witness } from "./witness.ts";
 import { openWorld, type World } from "./world.ts";
 
@@ -105,6 +105,13 @@ export const scenarios = (shortest: number, longest: number): fc.Arbitrary<Scena
     steps: fc.array(step, { minLength: shortest, maxLength: longest, size: "max" }),
   });
 
+/** The long scenario that the soak runs for a seed. */
+export function soakScenario(seed: number): Scenario {
+  const [scenario] = fc.sample(scenarios(100, 200), { seed, numRuns: 1 });
+  if (!scenario) throw new Error("could not generate a scenario");
+  return scenario;
+}
+
 const NAME = "arena";
 /** A fleet must converge within this time, which includes the longest back-off after failed starts. */
 const LIMIT_MS = 1_800_000;
@@ -117,7 +124,10 @@ export interface ScenarioTotals {
 }
 
 /** Runs a scenario. Throws on the first violation, or if the fleet does not converge once the faults stop. */
-export async function runScenario(scenario: Scenario): Promise<ScenarioTotals> {
+export const runScenario = (scenario: Scenario): Promise<ScenarioTotals> =>
+  withSeededJitter(scenario.seed, () => play(scenario));
+
+async function play(scenario: Scenario): Promise<ScenarioTotals> {
   const { seed, faultRate, strategy, scheduling, maxSurge, maxUnavailable, fix, replicas, steps } = scenario;
   const faults = new Faults(faultRate, seededRandom(seed));
   let witness: Witness | undefined;
