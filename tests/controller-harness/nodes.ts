@@ -68,8 +68,7 @@ export class Nodes {
         await tried(this.#client.delete(GAMESERVERS, "default", name));
       else if (this.gamesBecomeReady && server.status?.state === "Scheduled" && running.has(objectKey(server)))
         await this.setState(server, "RequestReady");
-      else if (this.gamesEnd === "FailedWhenReady" && server.status?.state === "Ready")
-        await tried(this.#crash(name));
+      else if (this.gamesEnd === "FailedWhenReady" && server.status?.state === "Ready") await tried(this.#crash(name));
       else if (this.sdkServersReply && running.has(objectKey(server))) await this.#reply(server);
     }
   }

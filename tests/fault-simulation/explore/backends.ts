@@ -22,7 +22,7 @@ import {
   TICKET,
 } from "./awkward-game.ts";
 import { type Context, FAR, FLEET, HOME } from "./context.ts";
-import { callerRegion, urlOf } from "./http.ts";
+import { callerRegion, callRoutes, urlOf } from "./http.ts";
 import { allocateOnce } from "./plain-caller.ts";
 
 /** How long players try to connect, beyond the game's load. */
@@ -385,8 +385,9 @@ class Match {
       since: timeline.now,
     } as const;
     try {
-      const response = await callerRegion.run(regions[0], send, client);
-      record({ ...called, ...describe(response) });
+      const routes = new Set<string>();
+      const response = await callerRegion.run(regions[0], () => callRoutes.run(routes, send, client));
+      record({ ...called, ...describe(response), isRerouted: routes.size > 1 });
       return response;
     } catch (error) {
       if (!(error instanceof AllocatorError)) throw error;

@@ -4,6 +4,7 @@ import { EventEmitter } from "node:events";
 import http from "node:http";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
+import { ALLOCATION_PATH } from "../../../clients/node/src/transport.ts";
 import { replaceMembers } from "../globals.ts";
 import type { Allocator } from "../programs.ts";
 import type { Context } from "./context.ts";
@@ -19,6 +20,9 @@ export const urlOf = (region: string): string => `http://${region}.invalid`;
 
 /** The region of the backend that is making a call. */
 export const callerRegion = new AsyncLocalStorage<string>();
+
+/** Collects the routes of a backend's call. Each is the region and the key of an attempt to allocate. */
+export const callRoutes = new AsyncLocalStorage<Set<string>>();
 
 /** An idle connection in an agent's pool, where the client can close it. */
 interface IdleSocket {
@@ -57,6 +61,8 @@ class Exchange extends EventEmitter {
   }
 
   end(body = ""): void {
+    if (this.#url.pathname === ALLOCATION_PATH)
+      callRoutes.getStore()?.add(`${this.#region} ${JSON.parse(body).idempotencyKey}`);
     const socket = new EventEmitter();
     this.emit("socket", socket);
     if (this.reusedSocket) this.#send(body);

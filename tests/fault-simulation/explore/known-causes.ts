@@ -15,6 +15,9 @@ export interface Evidence {
   readonly features: readonly Feature[];
 }
 
+const explainsErasure = (resets: EntryOf<"asked">[], old: EntryOf<"stored">, next: EntryOf<"stored">): boolean =>
+  Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+
 /** Whether each value that the sidecar has just erased was reset after the launched game's `Ready()`. */
 export function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolean {
   const [old, next] = select(ofServer, "stored").slice(-2);
@@ -25,19 +28,26 @@ export function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolea
   );
   const readyAt = calls.find(({ call }) => call === "Ready")?.since ?? Infinity;
   const resets = calls.filter(({ call, at }) => call === "Set" && at >= readyAt);
-  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+  return explainsErasure(resets, old, next);
 }
 
 /** The longest that a sidecar takes to save its journal. */
 const SAVE_MS = 10;
 
-/** Whether the sidecar was killed before it had saved that the server's next game is yet to be launched. */
+/**
+ * Whether the sidecar was killed before it had saved that the server's next game is yet to be launched,
+ * and that game has reset each value that the sidecar has just erased.
+ */
 export function wasKilledBeforeFirstSave({ entry, ofServer, facts }: Evidence): boolean {
   const offer = select(ofServer, "stored", { state: "RequestReady" }).at(-1);
   const start = select(ofServer, "became", { state: "Scheduled" }).at(-1) ?? offer;
-  if (!start || !offer || entry.type !== "stored" || entry.by !== "sidecar") return false;
+  const [old, next] = select(ofServer, "stored").slice(-2);
+  if (!start || !offer || !old || next?.by !== "sidecar") return false;
   const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: entry.server });
-  return between(kills, start.at - LAG_MS, offer.at + SAVE_MS).length > 0;
+  const resets = select(facts.ofServer(entry.server), "asked", { call: "Set" }).filter(
+    ({ since }) => since >= offer.at && since <= entry.at,
+  );
+  return between(kills, start.at - LAG_MS, offer.at + SAVE_MS).length > 0 && explainsErasure(resets, old, next);
 }
 
 export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
@@ -63,7 +73,7 @@ export function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Ev
       since < taken.at &&
       outages.some(({ at, until = at }) => since < until && between(kills, at - LAG_MS, since).length > 0),
   );
-  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+  return explainsErasure(resets, old, next);
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * Bugs that the simulation finds and that are not fixed yet. Each is also in docs/known-issues.md.
- * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
+ * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Give it an example and a near miss in
+ * `known-failures.test.ts`. Delete it with the fix.
  */
 import { isHindered } from "../judge/call-rules.ts";
 import { Facts, LAG_MS } from "../judge/facts.ts";
@@ -223,10 +224,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "a call that gives up on a slow cluster is routed there again, and leaks a server",
     rules: ["a request takes at most one server in a cluster"],
     features: ["regions"],
-    shows: ofCall(
-      (entry, _, { facts, features }) =>
-        !features.includes("plain") && isHindered(entry, facts.regionOf(entry.server), facts),
-    ),
+    shows: ofCall((entry, _, { facts }) => entry.isRerouted && isHindered(entry, facts.regionOf(entry.server), facts)),
   },
   {
     name: "a claim never times out if its sidecar writes back long after a restore",

@@ -34,6 +34,8 @@ interface Called {
   readonly region?: string | undefined;
   /** The region that all of the backend's calls pass through, if it has only one URL. */
   readonly via?: string | undefined;
+  /** The client gave up an attempt, and sent the request to another URL or with another key. */
+  readonly isRerouted?: boolean;
   /** The servers that the call reports as lost. */
   readonly replaces?: readonly string[] | undefined;
   /** The server that the response names. For `list`, `confirm` and `end`, the one that the backend asks about. */

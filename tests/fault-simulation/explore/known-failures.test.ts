@@ -1,0 +1,332 @@
+/** Each known failure has a history with its cause, and near misses that break the same rule without it. Times are seconds. */
+import { describe, expect, test } from "vitest";
+import type { History } from "../judge/history.ts";
+import { judge } from "../judge/judge.ts";
+import { KNOWN_FAILURES, knownFailureOf } from "./known-failures.ts";
+
+const match = "duel";
+const values = { rooms: "1" };
+const seats = ["ann"];
+const PROGRAMS = ["allocator", "controller", "sidecar"];
+
+/** A server's name begins with its region. */
+const became = (server: string, state: string, at: number, more?: object) => ({
+  type: "became",
+  server,
+  state,
+  region: server.slice(0, 2),
+  at,
+  ...more,
+});
+const stored = (server: string, by: string, state: string, at: number, more?: object) => ({
+  type: "stored",
+  server,
+  by,
+  state,
+  seats: [],
+  values: {},
+  at,
+  ...more,
+});
+const taken = (server: string, at: number, more?: object) => [
+  stored(server, "allocator", "Allocated", at, { request: match, ...more }),
+  became(server, "Allocated", at, { match }),
+];
+const joined = (server: string, at: number) => ({ type: "joined", match, server, game: server, at });
+const playing = (server: string) => [taken(server, 1), joined(server, 2)];
+const called = (call: string, since: number, at: number, more?: object) => ({
+  type: "called",
+  call,
+  match,
+  backend: "eu-1",
+  since,
+  at,
+  ...more,
+});
+const asked = (call: string, key: string | undefined, since: number, at: number) => ({
+  type: "asked",
+  server: "eu-a",
+  game: "eu-a",
+  call,
+  key,
+  since,
+  at,
+});
+const fault = (fault: string, region: string, impairs: string[], at: number, until = at) => ({
+  type: "fault",
+  fault,
+  region,
+  impairs,
+  at,
+  until,
+});
+const silent = (region: string, at: number, until: number) => fault("lost-responses", region, ["network"], at, until);
+const outage = (region: string, at: number, until: number) => fault("api-outages", region, PROGRAMS, at, until);
+const restore = (region: string, at: number) => ({
+  ...fault("restore", region, PROGRAMS, at, at + 65),
+  losesData: true,
+});
+const dead = (region: string, at: number) => fault("dead-region", region, ["network"], at, Infinity);
+const ofSidecar = (name: string, at: number, until = at) => ({
+  ...fault(name, "eu", ["sidecar"], at, until),
+  sidecarOf: "eu-a",
+});
+const leaked = (server: string) => ({
+  type: "settled",
+  region: server.slice(0, 2),
+  replicas: 1,
+  servers: [{ server, state: "Allocated", build: "1" }],
+  at: 500,
+});
+
+const erased = [taken("eu-a", 10, { values }), stored("eu-a", "sidecar", "Allocated", 15, { request: match })];
+const keptSeat = (arrivedAt: number) => [
+  taken("eu-a", 10, { seats }),
+  asked("TakeSeat", "ann", 11, arrivedAt),
+  asked("LeaveSeat", "ann", 15, 15.1),
+  stored("eu-a", "sidecar", "Shutdown", 31, { seats }),
+];
+const stranded = [
+  { type: "closed", server: "eu-a", game: "eu-a", at: 23 },
+  taken("eu-a", 25),
+  { type: "stranded", match, server: "eu-a", since: 24.9, at: 35 },
+];
+/** A report of eu-a's crash, which begins at 20 s. */
+const report = (backend: string, server: string, at: number) => [
+  taken(server, at - 0.1),
+  called("replace", 20, at, { backend, server, replaces: ["eu-a"] }),
+];
+const repeat = (call = "repeat") => [taken("eu-b", 21), called(call, 20, 22, { server: "eu-b" })];
+
+interface Example {
+  /** With its defaults, the history has the cause. It may be nested, and `false` stands for no entry. */
+  history(conditions: Record<string, never>): unknown[];
+  /** Each changes one condition. */
+  readonly misses: readonly object[];
+}
+
+const EXAMPLES: Record<string, Example> = {
+  "initial values that a launched game sets after Ready() erase its allocation's": {
+    history: ({ setAt = 14, key = "rooms" }) => [
+      erased,
+      asked("Ready", undefined, 12, 12.1),
+      asked("Set", key, setAt, setAt + 0.1),
+    ],
+    misses: [{ setAt: 11 }, { key: "teams" }],
+  },
+  "a launched game's initial values erase its allocation's if its sidecar was killed before the server was Ready": {
+    history: ({ killedAt = 1, isSet = true, key = "rooms" }) => [
+      ofSidecar("sidecar-kills", killedAt),
+      stored("eu-a", "sidecar", "RequestReady", 2),
+      erased,
+      isSet && asked("Set", key, 14, 15.1),
+    ],
+    misses: [{ killedAt: 5 }, { isSet: false }, { key: "teams" }],
+  },
+  "initial values that wait for a restarted sidecar's first read erase an allocation's": {
+    history: ({ outageEnd = 9, isKilled = true }) => [
+      outage("eu", 4, outageEnd),
+      isKilled && ofSidecar("sidecar-kills", 5),
+      asked("Set", "rooms", 6, 11),
+      erased,
+    ],
+    misses: [{ outageEnd: 5 }, { isKilled: false }],
+  },
+  "a seat stays held if its player comes and goes before the sidecar sees the hold": {
+    history: ({ cutAt = 9 }) => [ofSidecar("partition", cutAt, 30), keptSeat(11.1)],
+    misses: [{ cutAt: 12 }],
+  },
+  "a seat stays held if its player comes before the sidecar sees the hold, and goes during an API outage": {
+    history: ({ arrivedAt = 13, outageEnd = 30 }) => [outage("eu", 10.5, outageEnd), keptSeat(arrivedAt)],
+    misses: [{ arrivedAt: 11.1 }, { outageEnd: 14 }],
+  },
+  "a server whose game has exited is allocated until a controller leads again after an API outage": {
+    history: ({ outageAt = 2, hasLeader = false }) => [
+      outage("eu", outageAt, 12),
+      stranded,
+      hasLeader && [stored("eu-b", "controller", "Ready", 24), became("eu-b", "Ready", 24)],
+    ],
+    misses: [{ outageAt: 10 }, { hasLeader: true }],
+  },
+  "a server whose game has exited is allocated until a lost leader's lease expires": {
+    history: ({ lostAt = 20, region = "eu" }) => [fault("leader-changes", region, ["controller"], lostAt), stranded],
+    misses: [{ lostAt: 1 }, { region: "us" }],
+  },
+  "a match is Completed if the controller sees its Shutdown() before its Pod's deletion": {
+    history: ({ shutdownAt = 20.5 }) => [
+      playing("eu-a"),
+      { type: "fault", fault: "eviction", server: "eu-a", match, at: 20 },
+      stored("eu-a", "sidecar", "Shutdown", shutdownAt),
+      called("get", 30, 31, { server: "eu-a", result: "Ended", reason: "Completed" }),
+    ],
+    misses: [{ shutdownAt: 25 }],
+  },
+  "two reports of a crash through two regions get two servers if a full region gains a server meanwhile": {
+    history: ({ readyAt = 20.2, backend = "us-1" }) => [
+      report("eu-1", "eu-b", 21),
+      became("us-b", "Ready", readyAt),
+      report(backend, "us-b", 22),
+    ],
+    misses: [{ readyAt: 5 }, { backend: "eu-2" }],
+  },
+  "two reports of a crash through two regions leak a server if a response between the regions is lost": {
+    history: ({ lostAt = 19, other = "us-b" }) => [
+      silent("us", lostAt, lostAt + 2),
+      report("eu-1", "eu-b", 21),
+      report("us-1", other, 22),
+      leaked("eu-b"),
+    ],
+    misses: [{ lostAt: 5 }, { other: "eu-c" }],
+  },
+  "two reports of a crash wait with different keys if both have tried a dead region": {
+    history: ({ isDead = true, readyAt = 24 }) => [
+      isDead && dead("us", 10),
+      [became("eu-b", "Ready", readyAt), report("eu-1", "eu-b", 25)],
+      [became("eu-c", "Ready", 26), report("eu-2", "eu-c", 27)],
+    ],
+    misses: [{ isDead: false }, { readyAt: 5 }],
+  },
+  "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first": {
+    history: ({ readyAt = 25, isSilent = true }) => [
+      became("eu-a", "Unhealthy", 19),
+      isSilent && silent("us", 20, 21),
+      [report("us-1", "us-b", 21), joined("us-b", 22)],
+      [became("eu-b", "Ready", readyAt), report("eu-1", "eu-b", 26)],
+      called("get", 40, 41, { server: "eu-b", result: "Running" }),
+    ],
+    misses: [{ readyAt: 5 }, { isSilent: false }],
+  },
+  "two reports of a crash get servers in separate clusters if the match had a second server before": {
+    history: ({ spare = "us-a", hasEnded = true }) => [
+      [playing("eu-a"), became("eu-a", "Unhealthy", 19)],
+      [taken(spare, 3), hasEnded && became(spare, "Shutdown", 10)],
+      report("eu-1", "eu-b", 21),
+      report("us-1", "us-b", 22),
+    ],
+    misses: [{ spare: "eu-c" }, { hasEnded: false }],
+  },
+  "a repeat is told that there is no server while the match's region is silent": {
+    history: ({ region = "us", via = undefined }) => [
+      playing("us-a"),
+      silent(region, 19, 30),
+      called("repeat", 20, 22, { via, error: "NoServerError", reason: "NO_SERVER" }),
+    ],
+    misses: [{ region: "eu" }, { via: "us" }],
+  },
+  "a repeat takes a second server during an API outage, if its match was replaced or has failed over": {
+    history: ({ first = "replace", region = "us" }) => [
+      [playing("us-a"), called(first, 0.5, 1.5, { backend: "us-1", server: "us-a" })],
+      outage(region, 19, 30),
+      repeat(),
+    ],
+    misses: [{ first: "allocate" }, { region: "eu" }],
+  },
+  "a lookup returns a leaked server while the match's region is silent": {
+    history: ({ region = "us", spare = "eu-b" }) => [
+      [taken(spare, 0.5), playing("us-a"), called("allocate", 0, 1.5, { server: "us-a" })],
+      silent(region, 19, 30),
+      called("get", 20, 22, { server: spare, result: "Running" }),
+    ],
+    misses: [{ region: "eu" }, { spare: "us-b" }],
+  },
+  "endMatch by ID ends only the second server that a repeat took while the match's region was silent": {
+    history: ({ silentAt = 19, endsSecond = true }) => [
+      [playing("us-a"), silent("us", silentAt, 40), repeat()],
+      endsSecond && [stored("eu-b", "allocator", "Shutdown", 31), became("eu-b", "Shutdown", 31)],
+      called("end", 30, 32, { result: "Ended" }),
+    ],
+    misses: [{ silentAt: 29 }, { endsSecond: false }],
+  },
+  "a rejoin confirms the second server that a repeat took while the match's region was silent": {
+    history: ({ silentAt = 19, rejoined = "eu-b" }) => [
+      [playing("us-a"), silent("us", silentAt, 40), repeat()],
+      called("rejoin", 30, 31, { server: rejoined }),
+      leaked("eu-b"),
+    ],
+    misses: [{ silentAt: 29 }, { rejoined: "us-a" }],
+  },
+  "a call that gives up on a slow cluster is routed there again, and leaks a server": {
+    history: ({ isRerouted = true, region = "eu" }) => [
+      fault("slow-api", region, PROGRAMS, 19, 30),
+      [taken("eu-a", 22.5), taken("eu-b", 22.6)],
+      called("allocate", 20, 23, { server: "eu-b", isRerouted }),
+    ],
+    misses: [{ isRerouted: false }, { region: "us" }],
+  },
+  "a claim never times out if its sidecar writes back long after a restore": {
+    history: ({ losesData = true, hasPlayers = false }) => [
+      [taken("eu-a", 1), hasPlayers && joined("eu-a", 2)],
+      [restore("eu", 10), { ...ofSidecar("partition", 10, 140), losesData }],
+      leaked("eu-a"),
+    ],
+    misses: [{ losesData: false }, { hasPlayers: true }],
+  },
+  "the pause after a restore starts again when the controller changes": {
+    history: ({ changedAt = 30, since = 90, message = "etcd was restored" }) => [
+      restore("eu", 10),
+      fault("leader-changes", "eu", ["controller"], changedAt),
+      called("allocate", since, since + 1, { error: "UnavailableError", message }),
+    ],
+    misses: [{ changedAt: 5 }, { since: 200 }, { message: "no healthy upstream" }],
+  },
+  "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile": {
+    history: ({ hasFinished = true, message = "http://us.invalid: no response" }) => [
+      [playing("eu-a"), dead("us", 5)],
+      [hasFinished && { type: "finished", match, server: "eu-a", at: 21 }, became("eu-a", "Shutdown", 21.5)],
+      called("confirm", 20, 24, { error: "UnavailableError", message }),
+    ],
+    misses: [{ hasFinished: false }, { message: "http://eu.invalid: no response" }],
+  },
+  "endMatch by ID ends its match, but fails if another region is recovering from a restore and then dies": {
+    history: ({ hasEnded = true, isRestored = true }) => [
+      [playing("eu-a"), isRestored && restore("us", 10), dead("us", 21)],
+      hasEnded && { type: "cut", match, server: "eu-a", at: 20.5 },
+      called("end", 20, 25, { error: "OutcomeUnknownError" }),
+    ],
+    misses: [{ hasEnded: false }, { isRestored: false }],
+  },
+  "getMatch returns the lost server just after its replacement": {
+    history: ({ since = 21.5 }) => [
+      [playing("eu-a"), report("eu-1", "eu-b", 21), joined("eu-b", 21.2)],
+      called("get", since, since + 0.1, { server: "eu-a", result: "Running" }),
+    ],
+    misses: [{ since: 30 }],
+  },
+  "getMatch returns a server that failed to load, just after the allocation has tried another": {
+    history: ({ stalledAt = 5, result = "Loading" }) => [
+      [taken("eu-a", 1), became("eu-a", "Unhealthy", 6), taken("eu-b", 6.5), joined("eu-b", 8)],
+      fault("stalls", "eu", ["allocator"], stalledAt, 10),
+      called("get", 9, 9.1, { server: "eu-a", result }),
+    ],
+    misses: [{ stalledAt: 7 }, { result: "Running" }],
+  },
+};
+
+function historyOf(entries: unknown[]): History {
+  const request = { type: "requested", match, kind: "private", values, seats, holdMs: 20_000, at: 0 };
+  const inMs = (entry: object) =>
+    Object.entries(entry).map(([key, value]) => [key, ["at", "since", "until"].includes(key) ? 1000 * value : value]);
+  return [request, ...(entries.flat(3).filter(Boolean) as object[])]
+    .map((entry) => Object.fromEntries(inMs(entry)))
+    .sort((a, b) => a.at - b.at);
+}
+
+describe.for(KNOWN_FAILURES.map((each) => [each.name, each] as const))("%s", ([name, { rules, features }]) => {
+  const { history: entriesOf, misses } = EXAMPLES[name] ?? { history: () => [], misses: [] };
+
+  /** What the violations of its rules are taken for. An empty set means that the history breaks none. */
+  function verdicts(change: object) {
+    const history = historyOf(entriesOf({ ...change }));
+    const violations = judge(history).filter(({ rule }) => rules.includes(rule));
+    return new Set(violations.map((violation) => knownFailureOf(violation, history, features) ?? "new"));
+  }
+
+  test("is recognized by its cause", () => {
+    expect(verdicts({})).toEqual(new Set([name]));
+  });
+
+  test("does not excuse a near miss", () => {
+    expect(misses).not.toEqual([]);
+    for (const miss of misses) expect(verdicts(miss), JSON.stringify(miss)).toEqual(new Set(["new"]));
+  });
+});
