@@ -74,10 +74,9 @@ function fieldTable(fields: readonly Field[]): string {
     field.type,
     field.default === undefined ? "" : code(field.default),
     field.limits.join("; "),
-    meaningOf(field, fields),
-    field.gate ? `[${field.gate}](../feature-gates.md)` : "",
+    meaningOf(field, fields) + (field.gate ? ` Gate: [${field.gate}](../feature-gates.md).` : ""),
   ]);
-  return table(["Field", "Type", "Default", "Limits", "Meaning", "Gate"], rows);
+  return table(["Field", "Type", "Default", "Limits", "Meaning"], rows);
 }
 
 function meaningOf({ meaning, membersAs }: Field, fields: readonly Field[]): string {
