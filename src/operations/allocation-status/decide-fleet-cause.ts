@@ -119,7 +119,7 @@ function lostNodes(
 const onlyShortLived = (fleet: Fleet, nodes: string): Finding => ({
   reason: "Drain",
   subject: subjectOf(fleet),
-  message: `The Ready servers of fleet ${nameOf(fleet)} are on ${nodes}. Only requests that can neither wait nor fail over get them.`,
+  message: `The Ready servers of fleet ${nameOf(fleet)} are on ${nodes}. Requests that can wait or try another cluster skip these servers.`,
   advice: "Let the fleet grow on other nodes. To see the nodes",
   command: "get nodes",
 });

@@ -70,7 +70,7 @@ test("without safeguards, a broken build costs a server, and a terminating node 
   await expect(allocate("guarded")).rejects.toThrow("UnAllocated");
   await expect(allocate("plain", { waitSeconds: 1 })).rejects.toThrow("UnAllocated");
   const late = await allocate("plain");
-  await retry(async () => expect(await stadion("status")).toContain("can neither wait nor fail over"));
+  await retry(async () => expect(await stadion("status")).toContain("can wait or try another cluster"));
   await setSafeguards(true);
   await untilReady(cluster, "plain", 0);
   for (const each of [match, late]) await assertPlaying(cluster, each);
