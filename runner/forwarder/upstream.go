@@ -34,6 +34,9 @@ var dialer = net.Dialer{
 	},
 }
 
+// Tests replace it, because their clock cannot advance while a real socket is open.
+var dialContext = dialer.DialContext
+
 // A transport asks for a second connection if its first has closed, or if HTTP/2 has shown that a call was not processed.
 var errSecondDial = errors.New("the connection takes no more calls")
 
@@ -52,7 +55,7 @@ type upstream struct {
 }
 
 func dial(ctx context.Context, address string, isGRPC bool) (*upstream, error) {
-	connection, err := dialer.DialContext(ctx, "tcp", address)
+	connection, err := dialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
