@@ -30,6 +30,11 @@ const POD_OPTIONS = {
   nodeSdkHost: () => "sdk",
 };
 
+/** Admission allows `reuse` only in a set. */
+const IN_SET = {
+  ownerReferences: [{ apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "set", uid: "set", controller: true }],
+};
+
 export class TestNode {
   readonly clock = new FakeClock();
   readonly stateDir = mkdtempSync(join(tmpdir(), "stadion-node-"));
@@ -107,16 +112,17 @@ export class TestNode {
   async addGame(
     name: string,
     address?: string,
-    { mode = "node", nodeName = "here", health = false, scheduled = true } = {},
+    { mode = "node", nodeName = "here", health = false, scheduled = true, spec = {} } = {},
   ): Promise<Pod> {
     const server = await this.client.create(GAMESERVERS, {
       apiVersion: "agones.dev/v1",
       kind: "GameServer",
-      metadata: { namespace: "default", name, annotations: { [SDK_SERVER_KEY]: mode } },
+      metadata: { namespace: "default", name, annotations: { [SDK_SERVER_KEY]: mode }, ...("reuse" in spec && IN_SET) },
       spec: {
         health: { disabled: !health },
         counters: { kills: { count: 0n, capacity: 1000n } },
-        template: { spec: { nodeName, containers: [{ name: "game", image: "game" }] } },
+        template: { spec: { nodeName, containers: [{ name: "game", image: "game", command: ["game"] }] } },
+        ...spec,
       },
     });
     const pod = buildPod(server, POD_OPTIONS);
@@ -159,11 +165,11 @@ export class TestNode {
   }
 
   /** Sends a REST request, such as `POST /ready`, from an address or on an open connection. */
-  async send(from: string | Socket, route: string, body?: object): Promise<IncomingMessage> {
+  async send(from: string | Socket, route: string, body?: object, headers = {}): Promise<IncomingMessage> {
     const socket = typeof from === "string" ? await this.connect(from) : from;
     if (socket.destroyed) throw Object.assign(new Error("the connection is closed"), { code: "ECONNRESET" });
     const [method, path] = route.split(" ");
-    const sent = request({ method, path, createConnection: () => socket }).end(body && JSON.stringify(body));
+    const sent = request({ method, path, headers, createConnection: () => socket }).end(body && JSON.stringify(body));
     const [response] = await this.during(once(sent, "response"), this.stepMs);
     return response.on("error", () => {});
   }
@@ -175,13 +181,14 @@ export class TestNode {
   }
 
   /** Starts a gRPC call and sends one empty message. */
-  async grpc(from: string, method: string): Promise<ClientHttp2Stream> {
+  async grpc(from: string, method: string, headers = {}): Promise<ClientHttp2Stream> {
     const socket = await this.connect(from, "grpc");
     const session = connectHttp2("http://127.0.0.1", { createConnection: () => socket }).on("error", () => {});
     const stream = session.request({
       ":method": "POST",
       ":path": `/agones.dev.sdk.SDK/${method}`,
       "content-type": "application/grpc",
+      ...headers,
     });
     return stream.on("error", () => {}).end(Buffer.alloc(5));
   }
