@@ -205,3 +205,80 @@ test.each([
   await clock.advance(60_000);
   expect(api.patches).toEqual([]);
 });
+
+describe("while the match cannot be written back", () => {
+  async function failing() {
+    const game = await matchAfterSnapshot();
+    game.api.patches.length = 0;
+    game.api.faults.push(...Array<"unreachable">(100).fill("unreachable"));
+    game.restore(game.snapshot);
+    await game.clock.advance(0);
+    return game;
+  }
+
+  test("attempts are few, however often the server is listed, and one follows soon after the outage", async () => {
+    const { api, clock, state } = await failing();
+    for (let second = 0; second < 20; second++) {
+      api.relist();
+      await clock.advance(1000);
+    }
+    expect(api.patches.length).toBeLessThan(20);
+    api.faults.length = 0;
+    await clock.advance(2000);
+    expect(state()).toBe("Allocated");
+  });
+
+  test.each([
+    ["is deleted", ({ api }) => api.write(undefined)],
+    [
+      "is replaced by one of the same name",
+      ({ api }) => api.restore({ ...gameServer(), metadata: { ...gameServer().metadata, uid: "uid-2" } }),
+    ],
+    ["is allocated again", ({ write }) => write(allocation(9))],
+    ["loses its SDK server", ({ runs }) => runs.stop(0)],
+  ] satisfies [string, Step][])("attempts end when the server %s", async (_, step) => {
+    const game = await failing();
+    await step(game);
+    await game.clock.advance(60_000);
+    expect(game.api.patches).toHaveLength(1);
+  });
+});
+
+test("a second restore is corrected although it comes before the response to the first correction", async () => {
+  const { api, clock, state, restore, snapshot } = await matchAfterSnapshot();
+  api.live = false;
+  api.onPatched = () => {
+    api.onPatched = () => {};
+    restore(snapshot, { labels: { team: "blue" } });
+    api.relist();
+  };
+  restore(snapshot);
+  api.relist();
+  await clock.advance(1000);
+  expect(state()).toBe("Allocated");
+});
+
+test("the game's next call builds on the correction before the watch has shown it", async () => {
+  const { api, clock, session, state, call, restore, snapshot } = await matchAfterSnapshot();
+  api.live = false;
+  restore(snapshot);
+  api.relist();
+  await clock.advance(0);
+  await call(session.shutdown());
+  expect(state()).toBe("Shutdown");
+});
+
+test("a watch that lags behind the game's own write is no restore", async () => {
+  const { api, call, kill, clock } = await played([[ready], []]);
+  api.live = false;
+  await call(kill());
+  const { stored } = api;
+  await call(kill());
+  api.patches.length = 0;
+  const newest = api.stored;
+  api.stored = stored;
+  api.show();
+  api.stored = newest;
+  await clock.advance(10_000);
+  expect(api.patches).toEqual([]);
+});

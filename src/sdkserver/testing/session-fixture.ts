@@ -9,7 +9,7 @@ import { FakeGameServerApi, NAME, NAMESPACE } from "./fake-gameserver-api.ts";
 export function startSession(api = new FakeGameServerApi(), options: Partial<SessionOptions> = {}) {
   const clock = new FakeClock();
   const recorder = new FakeEventRecorder();
-  const { session } = new GameRuns({
+  const runs = new GameRuns({
     namespace: NAMESPACE,
     name: NAME,
     source: api,
@@ -24,7 +24,8 @@ export function startSession(api = new FakeGameServerApi(), options: Partial<Ses
     reconnect: async () => {},
     ...options,
   });
+  const { session } = runs;
   session.start();
   const events = () => recorder.events.map(({ type, reason, message }) => `${type} ${reason}: ${message}`);
-  return { api, clock, session, events, state: () => api.stored?.status?.state };
+  return { api, clock, runs, session, events, state: () => api.stored?.status?.state };
 }
