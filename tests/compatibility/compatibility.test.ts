@@ -5,7 +5,7 @@ import { expect, inject, test } from "vitest";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { applyEdit, checkReason } from "./edits.ts";
 import { selectSuites } from "./suites.ts";
-import { buildTree } from "./tree.ts";
+import { buildTree, fastCheckTestsOf, whyUnloadable } from "./tree.ts";
 
 const PRODUCT = ["src/a.ts", "runner/a.go", "examples/simple-game-server/server.ts"];
 const CLIENTS = ["clients/go/a.go", "sdks/node/a.ts"];
@@ -51,21 +51,53 @@ test("a difference needs an allowed reason, and changes one place in the tests",
   const edit = { why: "", file: "tests/system/a.test.ts", from: "one", to: "$&" };
   expect(() => checkReason({ ...edit, reason: "in the changelog" as never })).toThrow("reason must be one of");
   for (const file of [...PRODUCT, ...CLIENTS, "tests/absent.ts"])
-    expect(() => applyEdit(tree, { ...edit, file })).toThrow("cannot be edited");
-  for (const from of ["two", "three"]) expect(() => applyEdit(tree, { ...edit, from })).toThrow("once");
-  applyEdit(tree, edit);
+    expect(() => applyEdit(tree, "old", { ...edit, file })).toThrow("cannot be edited");
+  for (const from of ["two", "three"]) expect(() => applyEdit(tree, "old", { ...edit, from })).toThrow("once");
+  applyEdit(tree, "old", { ...edit, clients: "new" });
+  applyEdit(tree, "old", edit);
   expect(read(tree, edit.file)).toBe("$& two two");
 });
+
+test.runIf(onPath("git"))(
+  "the old property tests and their models meet the new source, unless they no longer load",
+  () => {
+    const checkout = newFolder();
+    const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();
+    const uses = (name: string, file: string) =>
+      `import fc from "fast-check"; import { ${name} } from "${file}"; fc(${name});`;
+    write(checkout, ["src/a/kept.test.ts"], uses("kept", "./a.ts"));
+    write(checkout, ["src/a/renamed.test.ts"], uses("renamed", "./a.ts"));
+    write(checkout, ["src/a/moved.test.ts"], uses("kept", "./moved.ts"));
+    write(checkout, ["src/a/plain.test.ts", "src/a/testing/model.ts", "src/a/a.ts"], "old");
+    git("init", "--quiet");
+    git("add", ".");
+    const release = git("write-tree");
+    write(checkout, ["src/a/testing/model.ts", "src/a/a.ts"], "export const kept = 1;");
+
+    const tree = buildTree(checkout, release, "properties");
+    expect(read(tree, "src/a/testing/model.ts")).toBe("old");
+    expect(fastCheckTestsOf(checkout, release).map((file) => [file, whyUnloadable(tree, file)])).toEqual([
+      ["src/a/kept.test.ts", undefined],
+      ["src/a/moved.test.ts", expect.stringContaining("moved.ts")],
+      ["src/a/renamed.test.ts", expect.stringContaining("renamed")],
+    ]);
+    const edit = { why: "", file: "src/a/testing/model.ts", from: "old", to: "edited" };
+    applyEdit(checkout, "old", edit);
+    applyEdit(tree, "properties", edit);
+    expect(read(tree, edit.file)).toBe("edited");
+  },
+);
 
 test("a filter or a suite that finds no test is an error", () => {
   const names = ["system/cli", "wire/wire", "clients/node", "conformance/allocator-clients"];
   const files = names.map((name) => `tests/${name}.test.ts`);
-  expect(selectSuites(files, [], "old").flatMap((suite) => suite.files)).toEqual(files);
-  expect(selectSuites(files, ["node"])).toMatchObject(
-    ["old", "new"].map((clients) => ({ clients, files: [files[2]] })),
-  );
-  expect(() => selectSuites(files, ["node", "nod3"])).toThrow('matches "nod3"');
-  expect(() => selectSuites(files, ["system"], "new")).toThrow('matches "system"');
-  expect(() => selectSuites(files, [], "both")).toThrow("must be old or new");
-  expect(() => selectSuites(files.slice(1), [])).toThrow("no tests in tests/system/");
+  const properties = ["src/a.prop.test.ts", "src/b.test.ts"];
+  const release = { all: [...files, ...properties, "src/c.test.ts"], fastCheckTests: ["src/b.test.ts"] };
+  expect(selectSuites(release, [], "old").flatMap((suite) => suite.files)).toEqual(files);
+  expect(selectSuites(release, ["node"])).toMatchObject(["old", "new"].map((part) => ({ part, files: [files[2]] })));
+  expect(selectSuites(release, ["src/"])).toMatchObject([{ part: "properties", files: properties }]);
+  expect(() => selectSuites(release, ["node", "nod3"])).toThrow('matches "nod3"');
+  expect(() => selectSuites(release, ["system"], "new")).toThrow('matches "system"');
+  expect(() => selectSuites(release, [], "both")).toThrow("must be old or new");
+  expect(() => selectSuites({ ...release, all: files.slice(1) }, [])).toThrow("no tests in tests/system/");
 });

@@ -1,7 +1,7 @@
 /** Edits to the previous release's tests. An edited test still runs, so one difference cannot hide another. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Clients, isFromRelease } from "./tree.ts";
+import { type Clients, isFromRelease, type Part } from "./tree.ts";
 
 const REASONS = ["corrected result", "addition", "text for people", "restored behaviour"] as const;
 
@@ -24,10 +24,13 @@ export function checkReason({ file, reason }: Difference): void {
     throw new Error(`${file}: reason must be one of ${REASONS.join(", ")}; got ${JSON.stringify(reason)}`);
 }
 
-export function applyEdit(tree: string, { file, from, to }: Edit): void {
+/** Does nothing if the edit is for another part's tree. */
+export function applyEdit(tree: string, part: Part, { file, from, to, clients }: Edit): void {
   const path = join(tree, file);
-  if (!isFromRelease(file, "new") || !existsSync(path))
+  const isInTree = isFromRelease(file, part);
+  if (!isFromRelease(file, "properties") || (isInTree && !existsSync(path)))
     throw new Error(`${file} cannot be edited, because it is not part of the release's tests`);
+  if (!isInTree || (clients ?? part) !== part) return;
   const parts = readFileSync(path, "utf8").split(from);
   if (parts.length !== 2) throw new Error(`${file} must contain ${JSON.stringify(from)} once, got ${parts.length - 1}`);
   writeFileSync(path, parts.join(to));

@@ -1,8 +1,9 @@
 /**
  * `npm run test:compatibility [-- FILTER…] [--clients old|new] [-t PATTERN] [--maxWorkers N]`: runs the previous release's
- * system and client tests against this checkout's programs, and then its client tests against this checkout's clients.
+ * system and client tests against this checkout's programs, its client tests against this checkout's clients, and its
+ * property tests against this checkout's source.
  *
- * A filter is part of a test file's path, and `-t` selects tests by name. `--clients` runs one of the two parts.
+ * A filter is part of a test file's path, and `-t` selects tests by name. `--clients` runs only one of the first two parts.
  * The accepted differences are in tests/compatibility/differences.ts. See maintainers/releasing.md.
  */
 import { parseArgs } from "node:util";
@@ -12,13 +13,21 @@ import { reportTotals, runVitest, type Totals } from "../../tools/tests/vitest.t
 import { DIFFERENCES, REPAIRS, SINCE } from "./differences.ts";
 import { applyEdit, checkReason } from "./edits.ts";
 import { selectSuites } from "./suites.ts";
-import { buildTree, type Clients, filesOf } from "./tree.ts";
+import { buildTree, fastCheckTestsOf, filesOf, type Part, whyUnloadable } from "./tree.ts";
 
-function editedTree(commit: string, clients: Clients): string {
-  const tree = buildTree(ROOT, commit, clients);
-  for (const edit of [...REPAIRS, ...DIFFERENCES]) if ((edit.clients ?? clients) === clients) applyEdit(tree, edit);
+function editedTree(commit: string, part: Part): string {
+  const tree = buildTree(ROOT, commit, part);
+  for (const edit of [...REPAIRS, ...DIFFERENCES]) applyEdit(tree, part, edit);
   return tree;
 }
+
+/** Property tests import internal modules, which a later release may move. Prints those that it leaves out. */
+const loadable = (tree: string, files: readonly string[]): string[] =>
+  files.filter((file) => {
+    const reason = whyUnloadable(tree, file);
+    if (reason) console.log(`Not compared, because it no longer loads: ${file}: ${reason}`);
+    return !reason;
+  });
 
 function compare(): Totals {
   const { positionals, values } = parseArgs({
@@ -37,16 +46,20 @@ function compare(): Totals {
       `tests/compatibility/differences.ts is for ${SINCE}. Empty its lists, and set SINCE to ${version}.`,
     );
   DIFFERENCES.forEach(checkReason);
-  const trees = new Map<Clients, string>();
+  const trees = new Map<Part, string>();
   // Every tree is built first, so that a bad edit fails at once.
-  const suites = selectSuites(filesOf(ROOT, commit), positionals, only).map((suite) => ({
+  const release = { all: filesOf(ROOT, commit), fastCheckTests: fastCheckTestsOf(ROOT, commit) };
+  const suites = selectSuites(release, positionals, only).map((suite) => ({
     ...suite,
-    tree: trees.getOrInsertComputed(suite.clients, () => editedTree(commit, suite.clients)),
+    tree: trees.getOrInsertComputed(suite.part, () => editedTree(commit, suite.part)),
   }));
 
   let totals: Totals = { passed: 0, failed: 0 };
-  for (const { clients, config, files, tree } of suites) {
-    console.log(`== The tests of ${version}, with the new programs and the ${clients} clients`);
+  for (const { part, config, tree, ...suite } of suites) {
+    const subject = part === "properties" ? "the new source" : `the new programs and the ${part} clients`;
+    console.log(`== The tests of ${version}, with ${subject}`);
+    const files = part === "properties" ? loadable(tree, suite.files) : suite.files;
+    if (files.length === 0) continue;
     const { passed, failed } = runVitest([`--config=${config}`, "--update=none", ...flags, ...files], undefined, tree);
     const isEmpty = passed + failed === 0 && !options.testNamePattern;
     if (isEmpty) console.log(`Failures:\nEvery test was skipped in ${files.join(", ")}`);

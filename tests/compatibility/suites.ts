@@ -1,8 +1,8 @@
-/** Which of a release's tests run, and with whose clients. */
-import type { Clients } from "./tree.ts";
+/** Which of a release's tests run, and in which tree. */
+import type { Part } from "./tree.ts";
 
 export interface Suite {
-  readonly clients: Clients;
+  readonly part: Part;
   readonly config: string;
   readonly files: readonly string[];
 }
@@ -12,24 +12,35 @@ const PACKAGED = {
   paths: ["tests/conformance/allocator-clients.test.ts"],
 };
 const SUITES = [
-  { clients: "old", config: "vitest.config.ts", paths: ["tests/system/", "tests/wire/", "tests/clients/"] },
-  { clients: "old", ...PACKAGED },
-  { clients: "new", config: "vitest.config.ts", paths: ["tests/clients/"] },
-  { clients: "new", ...PACKAGED },
+  { part: "old", config: "vitest.config.ts", paths: ["tests/system/", "tests/wire/", "tests/clients/"] },
+  { part: "old", ...PACKAGED },
+  { part: "new", config: "vitest.config.ts", paths: ["tests/clients/"] },
+  { part: "new", ...PACKAGED },
 ] as const;
 
+export interface ReleaseFiles {
+  readonly all: readonly string[];
+  /** Test files in `src/` that import fast-check. */
+  readonly fastCheckTests: readonly string[];
+}
+
 /** Selects the test files whose path contains a filter, or all without one. Throws if a filter or a suite finds none. */
-export function selectSuites(releaseFiles: readonly string[], filters: readonly string[], only?: string): Suite[] {
-  const wanted = SUITES.filter(({ clients }) => only === undefined || clients === only);
-  if (wanted.length === 0) throw new Error(`--clients must be old or new, got ${JSON.stringify(only)}`);
+export function selectSuites(release: ReleaseFiles, filters: readonly string[], clients?: string): Suite[] {
+  const wanted = SUITES.filter(({ part }) => clients === undefined || part === clients);
+  if (wanted.length === 0) throw new Error(`--clients must be old or new, got ${JSON.stringify(clients)}`);
   const testsIn = (path: string): string[] => {
-    const tests = releaseFiles.filter((file) => file.startsWith(path) && file.endsWith(".test.ts"));
+    const tests = release.all.filter((file) => file.startsWith(path) && file.endsWith(".test.ts"));
     if (tests.length === 0) throw new Error(`the release has no tests in ${path}`);
-    return tests.filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)));
+    return tests;
   };
-  const suites = wanted.map(({ clients, config, paths }) => ({ clients, config, files: paths.flatMap(testsIn) }));
+  const suites: Suite[] = wanted.map(({ part, config, paths }) => ({ part, config, files: paths.flatMap(testsIn) }));
+  if (clients === undefined) {
+    const files = testsIn("src/").filter((file) => file.includes(".prop.") || release.fastCheckTests.includes(file));
+    suites.push({ part: "properties", config: "vitest.config.ts", files });
+  }
   for (const filter of filters)
     if (!suites.some(({ files }) => files.some((file) => file.includes(filter))))
       throw new Error(`no test file of the release matches ${JSON.stringify(filter)}`);
-  return suites.filter(({ files }) => files.length > 0);
+  const isWanted = (file: string): boolean => filters.length === 0 || filters.some((filter) => file.includes(filter));
+  return suites.map((suite) => ({ ...suite, files: suite.files.filter(isWanted) })).filter(({ files }) => files[0]);
 }
