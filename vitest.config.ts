@@ -24,7 +24,7 @@ export default defineConfig({
         test: {
           name: "unit",
           ...nativeModules,
-          include: ["src/**/*.test.ts", "examples/**/*.test.ts", "tools/**/*.test.ts"],
+          include: ["{src,examples,tools,benchmarks}/**/*.test.ts"],
           setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           // No module holds state, so test files may share a worker and load each module once.
           isolate: false,

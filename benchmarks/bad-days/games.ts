@@ -85,6 +85,11 @@ export class Games {
     return game?.state === "running" && !this.deadNodes.has(game.node);
   }
 
+  /** False for a game that had crashed or was stopping before its node died. */
+  hasDiedWithNode(name: string): boolean {
+    return this.#games.get(name)?.state === "running" && !this.isRunning(name);
+  }
+
   shutDown(name: string): Promise<void> {
     return this.#setState(name, "Shutdown");
   }

@@ -43,6 +43,8 @@ export interface Score extends Record<Outcome | "asked", number> {
   readonly pods: number;
   /** The matches that were on a node when it lost its power or its connection. This is mostly the luck of placement. */
   readonly onFailedNodes: number;
+  /** The cut matches that were already running when their node died. Earlier saved scores lack it. */
+  readonly cutWithNode?: number;
 }
 
 const HEARTBEAT_SECONDS = 10;
@@ -62,6 +64,8 @@ class Play {
   readonly #time: Timeline;
   readonly #games: Games;
   readonly #outcomes = new Map<Step, Outcome>();
+  /** The matches whose game was running at first, on a node that then died. */
+  readonly #diedWithNode = new Set<Step>();
   readonly #nodes: string[] = [];
   /** By incident. Undefined if no node was left for it. */
   readonly #disturbed = new Map<number, string | undefined>();
@@ -86,7 +90,10 @@ class Play {
     const counts = { asked: outcomes.length, played: 0, refused: 0, cut: 0, wrongBuild: 0 };
     for (const outcome of outcomes) counts[outcome]++;
     const history = outcomes.map((outcome) => SYMBOLS[outcome]).join("");
-    return { ...counts, history, pods: this.#games.started, onFailedNodes: this.#onFailedNodes };
+    const cutWithNode = [...this.#diedWithNode].filter(
+      (step) => step.at >= this.#day.countFrom && this.#outcomes.get(step) === "cut",
+    ).length;
+    return { ...counts, history, pods: this.#games.started, onFailedNodes: this.#onFailedNodes, cutWithNode };
   }
 
   async #fill(): Promise<void> {
@@ -160,8 +167,7 @@ class Play {
   async #match(step: Extract<Step, { type: "match" }>): Promise<Outcome> {
     const server = await this.#cluster.allocate(allocationOf(this.#day, step));
     if (!server) return "refused";
-    await this.#time.sleep(this.#day.matchSeconds);
-    const outcome = this.#games.isRunning(server) ? "played" : "cut";
+    const outcome = await this.#playOn(server, step);
     if (!step.endless) await this.#games.shutDown(server);
     const build = step.build ?? this.#day.requiredBuild;
     return build && build !== this.#games.buildOf(server) ? "wrongBuild" : outcome;
@@ -171,7 +177,13 @@ class Play {
     const server = await this.#cluster.allocate(allocationOf(this.#day, step));
     this.#lobby ??= server;
     if (!server || server !== this.#lobby) return "refused";
+    return this.#playOn(server, step);
+  }
+
+  async #playOn(server: string, step: Step): Promise<Outcome> {
+    const wasRunning = this.#games.isRunning(server);
     await this.#time.sleep(this.#day.matchSeconds);
+    if (wasRunning && this.#games.hasDiedWithNode(server)) this.#diedWithNode.add(step);
     return this.#games.isRunning(server) ? "played" : "cut";
   }
 

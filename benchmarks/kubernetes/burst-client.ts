@@ -1,4 +1,4 @@
-/** One run of `pod-burst`, in the cluster's network: `burst-client.ts stadion|agones`. Prints a `BurstResult`. */
+/** One run of `pod-burst`, in the cluster's network: `burst-client.ts stadion|agones|agones-tuned`. Prints a `BurstResult`. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

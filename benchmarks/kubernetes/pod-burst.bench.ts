@@ -6,7 +6,8 @@
  * `pod-match-api-server-cpu`: the API server's CPU time for each of 40 matches that are allocated, ended and replaced. It includes the
  * requests of the kubelet, the scheduler and the sidecars.
  *
- * With the real Agones (`agones-release.ts`), the two systems run in turn, `--runs` times, and Agones is the baseline of these:
+ * With the real Agones (`agones-release.ts`), the systems run in turn, `--runs` times, and Agones is the baseline of the figures below.
+ * Each is repeated with the suffix `-tuned`, against Agones with an `allocationBatchWaitTime` of 5 ms.
  *
  * - `pod-allocation-alone`: the median time of one caller's allocations.
  * - `pod-allocation-burst`: the time for each of 40 allocations at once. A refused one is repeated.
@@ -25,24 +26,22 @@ export const benchmark: Benchmark = async (report, { runs = 1 }) => {
   if (missing.length > 0) throw new BenchmarkSkipped(`needs ${missing.join(", ")}`);
   return withTemporaryCluster(async (sandbox) => {
     const client = join(import.meta.dirname, "burst-client.ts");
-    const systems = realAgonesVersion() ? ["stadion", "agones"] : ["stadion"];
+    const systems = realAgonesVersion() ? ["stadion", "agones", "agones-tuned"] : ["stadion"];
     const of = await alternate(systems, runs, report, (system) =>
       runClient<BurstResult>(sandbox, [client, system], report),
     );
-    const compared = (name: string, field: keyof BurstResult, unit: Figure["unit"] = "ms"): Figure => ({
-      name,
-      value: of("stadion", field),
-      unit,
-      against: of("agones", field),
-      target: null,
-    });
+    const compared = (name: string, field: keyof BurstResult, unit: Figure["unit"] = "ms"): Figure[] => {
+      const figure = { name, value: of("stadion", field), unit, against: of("agones", field), target: null };
+      const against = of("agones-tuned", field);
+      return systems.length > 1 ? [figure, { ...figure, name: `${name}-tuned`, against }] : [figure];
+    };
     return [
-      { ...compared("pod-burst", "burstMs"), against: of("stadion", "putMs"), target: 1.25 },
-      compared("pod-match-api-server-cpu", "matchCpuMs"),
-      compared("pod-allocation-alone", "aloneMs"),
-      compared("pod-allocation-burst", "burstMs"),
-      compared("pod-increment", "incrementMs"),
-      compared("pod-increments-refused", "refused", "requests"),
+      { name: "pod-burst", value: of("stadion", "burstMs"), unit: "ms", against: of("stadion", "putMs"), target: 1.25 },
+      ...compared("pod-match-api-server-cpu", "matchCpuMs"),
+      ...compared("pod-allocation-alone", "aloneMs"),
+      ...compared("pod-allocation-burst", "burstMs"),
+      ...compared("pod-increment", "incrementMs"),
+      ...compared("pod-increments-refused", "refused", "requests"),
     ];
   });
 };

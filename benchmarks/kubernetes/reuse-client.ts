@@ -1,6 +1,7 @@
 /** The part of `reuse.bench.ts` that runs in the cluster's network. Its arguments are the phases. Prints its figures as JSON. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
@@ -24,6 +25,9 @@ const MS_PER_TICK = 10;
 const TURNOVER_SERVERS = 20;
 /** Lets the controllers and the kubelet finish. */
 const SETTLE_MS = 3000;
+
+/** The game's command to call `Shutdown()`, or to keep its process and call `Ready()` again. */
+type Ending = "SHUTDOWN" | "READY";
 
 const cluster = await PodCluster.connect();
 const allocate = apiAllocator(cluster);
@@ -61,17 +65,17 @@ function clusterCpuMs(): number {
 }
 
 /** Allocates each time that a server becomes Ready, and ends its match at once. Resolves when the last match has ended. */
-function play(fleetName: string, matches: number): Promise<void> {
+function play(fleetName: string, matches: number, ending: Ending = "SHUTDOWN"): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const seen = new Set<string>();
   let ended = 0;
   const offer = (server: GameServer): void => {
-    const run = `${server.metadata.uid}/${runOf(server)}`;
+    const run = `${server.metadata.uid}/${runOf(server)}/${server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION]}`;
     if (server.status?.state !== "Ready" || seen.has(run) || seen.size >= matches) return;
     seen.add(run);
     // The allocator's cache can be behind this one.
     retry(() => allocate(fleetName, { waitSeconds: 10 }))
-      .then((match) => send(match, "SHUTDOWN"))
+      .then((match) => send(match, ending))
       .then(() => ++ended === matches && resolve(), reject);
   };
   return promise.finally(servers.addHandler({ add: offer, update: offer }));
@@ -88,10 +92,10 @@ async function withFleet<T>(name: string, replicas: number, maxMatches: number |
 }
 
 /** The cost of one match. */
-function measure(name: string, matches: number, maxMatches?: number) {
+function measure(name: string, matches: number, ending: Ending, maxMatches?: number) {
   return withFleet(name, TURNOVER_SERVERS, maxMatches, async () => {
     const [before, cpuBefore, started] = [await requests(), clusterCpuMs(), performance.now()];
-    await play(name, matches);
+    await play(name, matches, ending);
     const isReady = ({ status, metadata }: GameServer) => status?.state === "Ready" && !metadata.deletionTimestamp;
     await retry(() => assert.deepEqual(servers.lister.list().map(isReady), Array(TURNOVER_SERVERS).fill(true)));
     const [ms, cpuMs] = [(performance.now() - started) / matches, (clusterCpuMs() - cpuBefore) / matches];
@@ -102,14 +106,20 @@ function measure(name: string, matches: number, maxMatches?: number) {
 }
 
 async function turnover(): Promise<Figure[]> {
-  const replaced = await measure("replaced", 3 * TURNOVER_SERVERS);
-  const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, MAX_MATCHES);
-  const agones = realAgonesVersion()
-    ? await installSystem(cluster, "agones").then(() => measure("agones", 3 * TURNOVER_SERVERS))
-    : { ms: 0, cpuMs: 0 };
+  const withoutReuse = async (system: string) => ({
+    replaced: await measure(`${system}-replaced`, 3 * TURNOVER_SERVERS, "SHUTDOWN"),
+    "ready-again": await measure(`${system}-ready-again`, 50 * TURNOVER_SERVERS, "READY"),
+  });
+  const own = await withoutReuse("stadion");
+  const { replaced } = own;
+  const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, "SHUTDOWN", MAX_MATCHES);
+  if (realAgonesVersion()) await installSystem(cluster, "agones-tuned");
+  const agones = realAgonesVersion() ? await withoutReuse("agones") : undefined;
   return [
-    { name: "replaced-match-time", value: replaced.ms, unit: "ms", against: agones.ms, target: null },
-    { name: "replaced-match-cpu", value: replaced.cpuMs, unit: "ms", against: agones.cpuMs, target: null },
+    ...(["replaced", "ready-again"] as const).flatMap((way): Figure[] => [
+      { name: `${way}-match-time`, value: own[way].ms, unit: "ms", against: agones?.[way].ms ?? 0, target: null },
+      { name: `${way}-match-cpu`, value: own[way].cpuMs, unit: "ms", against: agones?.[way].cpuMs ?? 0, target: null },
+    ]),
     { name: "reuse-match-time", value: reused.ms, unit: "ms", against: replaced.ms, target: 0.1 },
     { name: "reuse-match-cpu", value: reused.cpuMs, unit: "ms", against: replaced.cpuMs, target: 0.1 },
     { name: "reuse-match-requests", value: reused.requests, unit: "requests", against: 5, target: 1 },

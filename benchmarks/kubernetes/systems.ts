@@ -9,15 +9,19 @@ import { median } from "../figure.ts";
 
 type Report = (progress: string) => void;
 
-/** Replaces the cluster's installation with Agones if `system` is "agones", and otherwise with Stadion. */
+/** By default, Agones waits up to 500 ms for more requests before it allocates. */
+const SHORT_BATCHES = "agones.extensions.allocationBatchWaitTime=5ms";
+
+/** Replaces the cluster's installation with Agones if `system` is "agones" or "agones-tuned", and otherwise with Stadion. */
 export async function installSystem(
   cluster: PodCluster,
   system: string,
   ...settings: readonly string[]
 ): Promise<void> {
   const all = ["agones.ping.install=false", "agones.allocator.install=false", ...settings];
+  if (system === "agones-tuned") all.push(SHORT_BATCHES);
   await cluster.reset();
-  if (system === "agones") await installAgones(cluster, [...sharedValues(1), `--set=${all.join()}`]);
+  if (system.startsWith("agones")) await installAgones(cluster, [...sharedValues(1), `--set=${all.join()}`]);
   else await cluster.install(...all);
 }
 

@@ -3,6 +3,7 @@
  *
  *   SHUTDOWN, EXIT, CRASH   "ACK: " and the command. It then calls Shutdown(), exits with 0, or exits with 1.
  *                           It first waits until the SDK shows the match, which a real match would outlast.
+ *   READY                   The same, but it calls Ready() again.
  *   LABEL check VALUE       The same, after it has set that label.
  *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
  *
@@ -73,15 +74,17 @@ int main(int count, char **arguments) {
     if (recvfrom(game, command, sizeof command - 1, 0, (struct sockaddr *)&sender, &length) < 0) continue;
     int is_label = sscanf(command, "LABEL check %63s", value) == 1;
     int shuts_down = !strcmp(command, "SHUTDOWN"), exits = !strcmp(command, "EXIT"), crashes = !strcmp(command, "CRASH");
+    int returns = !strcmp(command, "READY");
     if (is_label) {
       snprintf(text, sizeof text, "{\"key\":\"check\",\"value\":\"%s\"}", value);
       call("PUT /metadata/label", text);
     }
-    if (is_label || shuts_down || exits || crashes) snprintf(text, sizeof text, "ACK: %s", command);
+    if (is_label || returns || shuts_down || exits || crashes) snprintf(text, sizeof text, "ACK: %s", command);
     else snprintf(text, sizeof text, "{\"user\":%d,\"pid\":%d,\"isFirst\":%s}", getuid(), getpid(), is_first ? "true" : "false");
     sendto(game, text, strlen(text), 0, (struct sockaddr *)&sender, length);
-    while ((shuts_down || exits) && !call("GET /gameserver", "")) usleep(20000);
+    while ((returns || shuts_down || exits) && !call("GET /gameserver", "")) usleep(20000);
     if (exits || crashes) return crashes;
     if (shuts_down) call("POST /shutdown", "{}");
+    if (returns) call("POST /ready", "{}");
   }
 }

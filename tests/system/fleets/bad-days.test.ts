@@ -74,3 +74,12 @@ test("lock: with Recreate, the match is played on the new build", async () => {
   const fleet = { ...lock.fleet, strategy: { type: "Recreate" } };
   expect(await play({ ...lock, fleet })).toMatchObject({ played: 1 });
 });
+
+test("only the matches that were running on a node when it died count as cut with it", async () => {
+  const playNamed = (wanted: string) => play(DAYS.find(({ name }) => name === wanted) as Day);
+  const { cut, cutWithNode, onFailedNodes } = await playNamed("power-loss");
+  expect(onFailedNodes).toBeGreaterThan(0);
+  expect(cutWithNode).toBe(onFailedNodes);
+  expect(cut).toBeGreaterThanOrEqual(onFailedNodes);
+  expect(await playNamed("dies-after-ready")).toMatchObject({ cutWithNode: 0 });
+});

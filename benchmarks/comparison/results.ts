@@ -1,9 +1,9 @@
 /** Reads the saved results of the benchmarks that run on both Stadion and Agones. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { randomDay } from "../../benchmarks/bad-days/random-days.ts";
-import { SavedScores } from "../../benchmarks/bad-days/saved-scores.ts";
-import type { Figure } from "../../benchmarks/figure.ts";
+import { randomDay } from "../bad-days/random-days.ts";
+import { SavedScores } from "../bad-days/saved-scores.ts";
+import type { Figure } from "../figure.ts";
 
 /** The lower value is the better one. */
 export interface Comparison {
@@ -13,14 +13,23 @@ export interface Comparison {
   readonly agones: number;
 }
 
-const BENCHMARKS = join(import.meta.dirname, "..", "..", "benchmarks");
+const BENCHMARKS = join(import.meta.dirname, "..");
 const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(101 + index));
 
-export const savedComparisons = (): readonly Comparison[] => [
+/** The ratio by which the same measurement can differ between runs on one machine. */
+const DRIFT = 1.3;
+
+export const exceedsDrift = ({ unit, stadion, agones }: Comparison): boolean =>
+  unit !== "ms" || Math.max(stadion, agones) > DRIFT * Math.min(stadion, agones);
+
+/** Leaves out the times that do not clearly differ. */
+export const savedComparisons = (): readonly Comparison[] => allComparisons().filter(exceedsDrift);
+
+const allComparisons = (): readonly Comparison[] => [
   lostMatches(),
   savedFigure("Time for one allocation", "pod-burst", "pod-allocation-alone"),
   savedFigure("Time for each allocation in a burst", "pod-burst", "pod-allocation-burst"),
-  savedFigure("CPU time to replace a server (one run)", "reuse", "replaced-match-cpu"),
+  savedFigure("CPU time to replace a server", "reuse", "replaced-match-cpu"),
   savedFigure("Sidecar: CPU time to start", "sdk-cost", "sidecar-start-cpu-60"),
   savedFigure("Sidecar: CPU time for a minute of a match", "sdk-cost", "sidecar-match-cpu-60"),
   savedFigure("Sidecar: memory", "sdk-cost", "sidecar-memory-60"),
@@ -40,10 +49,12 @@ function lostMatches(): Comparison {
   return { title, unit: "matches", stadion: lostOn("stadion"), agones: lostOn("agones") };
 }
 
+/** Agones has the better of its default and its tuned result. */
 function savedFigure(title: string, benchmark: string, name: string): Comparison {
   const file = `results/${benchmark}.jsonl`;
   const lines = readFileSync(join(BENCHMARKS, file), "utf8").trim().split("\n");
-  const figure = lines.map((line): Figure => JSON.parse(line)).find((each) => each.name === name);
+  const figures = lines.map((line): Figure => JSON.parse(line));
+  const [figure, tuned] = [name, `${name}-tuned`].map((wanted) => figures.find((each) => each.name === wanted));
   if (!figure?.against) throw new Error(`benchmarks/${file} has no figure ${name} with a baseline`);
-  return { title, unit: figure.unit, stadion: figure.value, agones: figure.against };
+  return { title, unit: figure.unit, stadion: figure.value, agones: Math.min(figure.against, (tuned ?? figure).against) };
 }

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { CHART_FILE, drawChart } from "./chart.ts";
-import { savedComparisons } from "./results.ts";
+import { exceedsDrift, savedComparisons } from "./results.ts";
 
 test("the chart shows the saved results", () => {
   const committed = readFileSync(join(import.meta.dirname, "../..", CHART_FILE), "utf8");
@@ -16,4 +16,9 @@ test.each([
   const chart = drawChart([{ title: "Time", unit: "ms", stadion, agones }]);
   const widthOf = (value: number) => Number(new RegExp(`width="(\\d+)".*>${value} ms<`).exec(chart)?.[1]);
   expect(widthOf(stadion) / widthOf(agones)).toBeCloseTo(stadion / agones, 1);
+});
+
+test("times that differ by no more than the machine's drift are left out", () => {
+  const shows = (stadion: number, agones: number) => exceedsDrift({ title: "Time", unit: "ms", stadion, agones });
+  expect([shows(1330, 1680), shows(37, 34), shows(27, 421), shows(235, 99)]).toEqual([false, false, true, true]);
 });

@@ -2,11 +2,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { CHART_FILE, drawChart } from "./comparison/chart.ts";
-import { savedComparisons } from "./comparison/results.ts";
+import { CHART_FILE, drawChart } from "./chart.ts";
+import { savedComparisons } from "./results.ts";
 
 const { values } = parseArgs({ options: { verify: { type: "boolean", default: false } } });
-const [path, chart] = [join(import.meta.dirname, "..", CHART_FILE), drawChart(savedComparisons())];
+const [path, chart] = [join(import.meta.dirname, "..", "..", CHART_FILE), drawChart(savedComparisons())];
 
 if (!values.verify) writeFileSync(path, chart);
 else if (readFileSync(path, "utf8") !== chart) {
