@@ -2,6 +2,10 @@ import { defineConfig } from "vitest/config";
 
 const IS_LINUX = process.platform === "linux";
 
+/** Their harness finds processes in /proc, so other systems leave them out. */
+const PROCESS_TESTS = ["tests/{system,game-table,clients,wire}/**"];
+const leftOut = IS_LINUX ? [] : PROCESS_TESTS;
+
 export const nativeModules = {
   // Node loads the sources itself, because Vite's own modules make every call across files slower.
   experimental: { viteModuleRunner: false, nodeLoader: false },
@@ -41,7 +45,7 @@ export default defineConfig({
           isolate: false,
           include: ["tests/**/*.test.ts"],
           // Of configurations of their own: they need more than npm brings.
-          exclude: ["tests/{kubernetes,conformance,package,platforms,wire}/**"],
+          exclude: ["tests/{kubernetes,conformance,package,platforms,wire}/**", ...leftOut],
           globalSetup: ["tests/process-harness/run-folder.ts"],
           setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           testTimeout: 120_000,
@@ -53,6 +57,7 @@ export default defineConfig({
           name: "wire",
           ...nativeModules,
           include: ["tests/wire/*.test.ts"],
+          exclude: leftOut,
           globalSetup: ["tests/process-harness/run-folder.ts"],
           // It runs alone, because a timeout in one of its six programs would change a recorded response.
           sequence: { groupOrder: 1 },

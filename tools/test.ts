@@ -9,4 +9,7 @@ const args = process.argv.slice(2);
 const { filter, options } = parseCLI(["vitest", "run", ...args], { allowUnknownOptions: true });
 const selects = filter.length > 0 || options.testNamePattern || options.tagsFilter || options.config;
 
+if (process.platform !== "linux" && !options.config)
+  console.log("The tests that need Linux are skipped on this system. They include those that start a cluster.");
+
 process.exitCode = runTests(selects ? args : [FAST_TIER, ...args]) ? 0 : 1;

@@ -24,6 +24,20 @@ jobs:
           node-version: 26
       - run: npm run test:explore -- --runs 300
 
+  soak:
+    strategy:
+      fail-fast: false
+      matrix:
+        name: [fleet-controllers, sdk-writes, fault-simulation]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - *checkout
+      - *node
+      - run: npm run test:soak -- "$NAME"
+        env:
+          NAME: ${{ matrix.name }}
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

@@ -27,7 +27,7 @@ export default async function setUp(project: TestProject): Promise<() => void> {
   const folder = realpathSync(mkdtempSync(join(parent, "stadion-")));
   project.provide("runFolder", folder);
   return () => {
-    const left = processesOf(folder);
+    const left = process.platform === "linux" ? processesOf(folder) : [];
     killAll(left);
     rmSync(folder, { recursive: true, force: true });
     if (left.length === 0) return;
