@@ -20,7 +20,18 @@ export function judgeBatch(batch: readonly Omit<Result, "isValid">[]): readonly 
 
 export function tableOf(results: readonly Result[], agones: SavedScores): string {
   const table = new Table({
-    head: ["Day", "Asked", "Played", "Refused", "Cut", "With a node", "Wrong build", "Pods", "On failed nodes", "Target"],
+    head: [
+      "Day",
+      "Asked",
+      "Played",
+      "Refused",
+      "Cut",
+      "With a node",
+      "Wrong build",
+      "Pods",
+      "On failed nodes",
+      "Target",
+    ],
     style: { head: [], border: [], compact: true },
   });
   const columns = ["played", "refused", "cut", "cutWithNode", "wrongBuild", "pods", "onFailedNodes"] as const;
@@ -59,7 +70,11 @@ function* summaryOf(results: readonly Result[], agones: SavedScores): Generator<
 export function figuresOf(results: readonly Result[], agones: SavedScores): readonly Figure[] {
   const byName = new Map(results.filter(({ isValid }) => isValid).map((each) => [each.day.name, each]));
   return [...byName.values()].flatMap(({ day, score }) => {
-    const figure = (name: string, field: Exclude<keyof Score, "history" | "cutWithNode">, unit: Figure["unit"]): Figure => ({
+    const figure = (
+      name: string,
+      field: Exclude<keyof Score, "history" | "cutWithNode">,
+      unit: Figure["unit"],
+    ): Figure => ({
       name: `${day.name}-${name}`,
       value: score[field],
       unit,

@@ -56,5 +56,10 @@ function savedFigure(title: string, benchmark: string, name: string): Comparison
   const figures = lines.map((line): Figure => JSON.parse(line));
   const [figure, tuned] = [name, `${name}-tuned`].map((wanted) => figures.find((each) => each.name === wanted));
   if (!figure?.against) throw new Error(`benchmarks/${file} has no figure ${name} with a baseline`);
-  return { title, unit: figure.unit, stadion: figure.value, agones: Math.min(figure.against, (tuned ?? figure).against) };
+  return {
+    title,
+    unit: figure.unit,
+    stadion: figure.value,
+    agones: Math.min(figure.against, (tuned ?? figure).against),
+  };
 }

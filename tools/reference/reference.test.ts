@@ -94,7 +94,7 @@ test("labels and annotations: every annotation of game servers has a rule in rul
 describe("links", () => {
   test("relative links and anchors resolve in every Markdown file", () => {
     const files = globSync(
-      ["*.md", "{docs,maintainers,deploy,examples}/**/*.md", "{sdks,clients,tests}/{,*/}README.md"],
+      ["*.md", "{docs,maintainers,deploy,examples}/**/*.md", "{sdks,clients,tests,benchmarks}/{,*/}README.md"],
       {
         cwd: ROOT,
       },
