@@ -8,7 +8,7 @@ import { statusError } from "#api/meta/status.ts";
 import { isTestServer, restartTestMs, testRunMs } from "#rules/gameserver/launch.ts";
 import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
-import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { LOADED_ANNOTATION, TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
@@ -178,4 +178,51 @@ test("a revision whose second start fails is released without reuse, even after 
     await traffic.idle(8000);
   }
   expect([await traffic.ready(), (await world.servers()).map(restartsSlowly)]).toEqual([["good2"], [true]]);
+});
+
+test("the result of a second start is not lost when writes fail, or the controller restarts", async () => {
+  const refusals = { restart: 1, set: 2 };
+  const { world, traffic } = await fixed(0, {
+    spec: { template: { spec: { ...spec.template.spec, reuse: { maxMatches: 9 } } } },
+    turnMs: 1000,
+    wrapClient: (client) => ({
+      ...client,
+      update: (type, object, how) => {
+        const isResult = type.kind === "GameServerSet" && restartsSlowly(object);
+        const isRestart = type.kind === "GameServer" && restartTestMs(object as unknown as GameServer);
+        const isRefused = isResult ? refusals.set-- > 0 : isRestart && refusals.restart-- > 0;
+        return isRefused ? Promise.reject(statusError("InternalError", "etcd")) : client.update(type, object, how);
+      },
+    }),
+  });
+  await world.scale("arena", 2);
+  for (let seconds = 0; seconds < 15 && refusals.set === 2; seconds++) {
+    await traffic.idle(1000);
+    for (const { metadata } of inState(await world.servers(), "RequestReady")) traffic.hung.add(metadata.uid);
+    for (const server of inState(await world.servers(), "Scheduled").filter(restartTestMs))
+      await world.api.client.update(GAMESERVERS, transition(server, { type: "MarkLastRun", reason: SLOW_RESTART }));
+    await world.clock.advance(0);
+  }
+  expect([refusals.restart, refusals.set < 2]).toEqual([-1, true]);
+  await world.stopControllers();
+  world.startControllers();
+  await traffic.idle(6000);
+  expect(inState(await world.servers(), "Ready").map(restartsSlowly)).toEqual([true, true]);
+});
+
+test("a launch that fails with a value that has loaded before counts against the build", async () => {
+  const launch = { when: "Allocated" as const, parameters: [{ name: "MAP", default: "harbor" }] };
+  const { world, traffic } = await fixed(3, { spec: { template: { spec: { ...spec.template.spec, launch } } } });
+  const failedAfter = async (MAP: string, loads: boolean) => {
+    const { gameServer } = (await world.allocate("arena", { parameters: { MAP } })) as { gameServer: GameServer };
+    if (loads) await world.api.client.update(GAMESERVERS, annotate(gameServer, { [LOADED_ANNOTATION]: "true" }));
+    else await traffic.crash(gameServer);
+    await traffic.idle(3000, 1000);
+    return (await traffic.rollout()).matches?.failed ?? 0;
+  };
+  expect([
+    await failedAfter("dunes", true),
+    await failedAfter("typo", false),
+    await failedAfter("dunes", false),
+  ]).toEqual([0, 0, 1]);
 });
