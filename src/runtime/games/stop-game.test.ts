@@ -1,0 +1,250 @@
+/**
+ * What every stop shares: its log, the game's output, and a supervisor that restarts during it.
+ *
+ * @module-tag linux
+ */
+import { describe, expect, onTestFinished, test } from "vitest";
+import { replaceMembers } from "#tests/fault-simulation/globals.ts";
+import type { Clock } from "../clock.ts";
+import { FakeClock } from "../testing/fake-clock.ts";
+import { stopGame } from "./stop-game.ts";
+import { declaredPortsIn, pollUntil, type StopRequest } from "./stop-request.ts";
+import { PORT, startContainer } from "./testing/fake-container.ts";
+
+describe("a supervisor that restarts during a stop", () => {
+  /** The first supervisor dies after `seconds`. Its successor knows only what it has noted. */
+  async function stopTwice(script: string, request: StopRequest, seconds: number) {
+    const { machine, options } = await startContainer(script);
+    const { clock } = machine;
+    const diesAt = clock.monotonic() + 1000 * seconds;
+    const mortal: Clock = {
+      now: () => clock.now(),
+      monotonic: () => clock.monotonic(),
+      after: (ms, run) => clock.after(ms, () => clock.monotonic() < diesAt && run()),
+      sleep: (ms) => new Promise((resolve) => mortal.after(ms, resolve)),
+    };
+    const asked = new Set<string>();
+    return machine.record(async () => {
+      void stopGame({ port: PORT, ...request }, { ...options, asked, clock: mortal });
+      await clock.sleep(1000 * seconds);
+      machine.note("restart");
+      await stopGame({ port: PORT, ...request }, { ...options, asked });
+    });
+  }
+
+  test("does not signal a saving game again", async () => {
+    expect(await stopTwice("./game --save=4", {}, 1)).toEqual({
+      "0": "TERM start, TERM game",
+      "1": "restart",
+      "4": "saved, done",
+    });
+    expect(await stopTwice("exec ./game --save=4", { target: "Command" }, 1)).toEqual({
+      "0": "TERM game",
+      "1": "restart",
+      "4": "saved, done",
+    });
+  });
+
+  test.for([undefined, "Command", "Game"] as const)(
+    "does not repeat the stop command, with the target %s",
+    async (target) => {
+      expect(await stopTwice("exec ./game --console --save=4", { target, command: ["quit"] }, 1)).toEqual({
+        "0": "input: quit",
+        "1": "restart",
+        "4": "saved, done",
+      });
+    },
+  );
+
+  test("resumes the launcher that its predecessor has paused", async () => {
+    const script = "./helper &\ntrap 'echo backup; exit' TERM\n./game";
+    expect(await stopTwice(script, { target: "Game" }, 1)).toEqual({
+      "0": "STOP start, TERM game",
+      "1": "restart, STOP start",
+      "2": "saved, TERM start, CONT start, backup",
+      "3": "TERM helper, done",
+    });
+  });
+
+  test("does not take a backup for the game", async () => {
+    const script = "./helper &\ntrap './upload 3.5; exit' TERM\n./game";
+    expect(await stopTwice(script, { target: "Game" }, 3)).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved, TERM start, CONT start",
+      "3": "restart, STOP start, CONT start",
+      "4": "Enter",
+      "5": "Enter, upload finished",
+      "6": "TERM helper, done",
+    });
+  });
+});
+
+describe("a process ID that is reused", () => {
+  test("gets no signal that was meant for its last owner", async () => {
+    const { machine, command, stop } = await startContainer("./game");
+    machine.clock.after(500, () => {
+      command.exit(137);
+      machine.nextId = command.pid;
+      Object.assign(machine.supervisor.fork(["stranger"]), { isPaused: true });
+    });
+    expect(await stop({ target: "Game" })).toEqual({ "0": "STOP start, TERM game", "2": "saved, done" });
+  });
+
+  test("is signalled although its last owner was", async () => {
+    const { command, stop } = await startContainer("exec ./game");
+    expect(await stop({}, { asked: new Set([`${command.pid}/1`]) })).toEqual({ "0": "TERM game", "2": "saved, done" });
+  });
+});
+
+describe("the game's output", () => {
+  test("goes to the log once its logger has exited, and its pipes are closed afterwards", async () => {
+    const { machine, stop } = await startContainer("./helper &\n./game | tee log");
+    machine.find("game").pipeTo(machine.find("helper"), 2, 5);
+    machine.clock.after(500, () => {
+      for (const name of ["tee", "helper"]) machine.find(name).exit(1);
+    });
+    expect(await stop({ target: "Game" })).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved, log: Saved, log: Saved, TERM start, CONT start, done",
+    });
+    expect([...machine.supervisor.files.keys()]).toEqual([0, 1, 2]);
+  });
+
+  test("is left to a reader that still runs", async () => {
+    const { machine, stop } = await startContainer("./helper &\n./game | tee log");
+    const game = machine.find("game");
+    machine.find("helper").files.set(5, { link: game.files.get(1)?.link ?? "" });
+    machine.clock.after(500, () => machine.find("tee").exit(1));
+    expect(await stop({ target: "Game" })).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved, TERM start, CONT start",
+      "3": "TERM helper, done",
+    });
+  });
+
+  test("is not taken from the supervisor's own log", async () => {
+    const { machine, stop } = await startContainer("./helper >log 2>log &\n./game");
+    machine.find("helper").files.set(5, { link: machine.supervisor.files.get(1)?.link ?? "" });
+    const stopped = stop({ target: "Game" });
+    await machine.clock.sleep(500);
+    expect([...machine.supervisor.files.keys()]).toEqual([0, 1, 2]);
+    await stopped;
+  });
+});
+
+describe("the log of a stop", () => {
+  async function stepsOf(script: string, request?: StopRequest) {
+    const { steps, stop, machine } = await startContainer(script);
+    await stop(request);
+    expect(machine.clock.pending).toBe(0);
+    return steps.map((line) => line.replace(/\.\ds:/, "s:"));
+  }
+
+  test("has each signal and exit in order, with the codes that can be known", async () => {
+    expect(await stepsOf("./helper &\ntrap 'exit 3' TERM\n./game", { target: "Game" })).toEqual([
+      'stop +0s: sending SIGSTOP to "bash"',
+      'stop +0s: sending SIGTERM to "game"',
+      'stop +2s: "game" exited with code 0',
+      'stop +2s: sending SIGTERM to "bash"',
+      'stop +2s: "bash" exited with code 3',
+      'stop +3s: sending SIGTERM to "helper"',
+      'stop +3s: "helper" exited',
+    ]);
+  });
+
+  test("has the exit of a game that only its script has signalled", async () => {
+    for (const target of [undefined, "Command"] as const)
+      expect(await stepsOf("trap 'kill $!; wait; exit' TERM\n./game & wait", { target })).toEqual([
+        'stop +0s: sending SIGTERM to "bash"',
+        'stop +2s: "game" exited',
+        'stop +2s: "bash" exited with code 0',
+      ]);
+  });
+
+  test("says when both a trap and its game were signalled", async () => {
+    expect(await stepsOf("trap exit TERM\n./game")).toEqual([
+      'stop +0s: sending SIGTERM to "bash"',
+      "stop +1s: both a trap and its game were signalled",
+      'stop +1s: sending SIGTERM to "game"',
+      'stop +3s: "game" exited',
+      'stop +3s: "bash" exited with code 0',
+    ]);
+  });
+
+  test("leaves out the stop command, which may have a password", async () => {
+    expect(await stepsOf("exec ./game --console", { target: "Game", command: ["login secret", "quit"] })).toEqual([
+      "stop +0s: wrote the stop command",
+      'stop +2s: "game" exited with code 0',
+    ]);
+  });
+
+  test("is empty for a single process without a target", async () => {
+    expect(await stepsOf("exec ./game")).toEqual([]);
+  });
+
+  test("is empty after a crash, and no warning is given", async () => {
+    const { steps, stop } = await startContainer("trap exit TERM\n./game");
+    expect(await stop({ isQuiet: true })).toEqual({ "0": "TERM start", "1": "TERM game", "3": "saved, done" });
+    expect(steps).toEqual([]);
+  });
+
+  test("ends after twelve steps", async () => {
+    const steps = await stepsOf(`${"./helper &\n".repeat(8)}exec ./game`, { target: "Game" });
+    expect(steps.slice(11)).toEqual(['stop +3s: "helper" exited', "stop +3s: further steps are not logged"]);
+  });
+
+  test("keeps its start when a loop makes the stop begin again", async () => {
+    const steps = await stepsOf("trap : TERM\nwhile :; do ./game; done", { target: "Game" });
+    expect(steps.filter((line) => line.includes('to "game"'))).toEqual([
+      'stop +0s: sending SIGTERM to "game"',
+      'stop +3s: sending SIGTERM to "game"',
+    ]);
+  });
+
+  test("quotes and shortens a process's name", async () => {
+    const { command, steps, stop } = await startContainer("exec ./game");
+    command.argv = [`a\n${"b".repeat(100)}`];
+    await stop({ target: "Game" });
+    expect(steps[0]).toBe(`stop +0.0s: sending SIGTERM to "a\\n${"b".repeat(30)}"`);
+  });
+});
+
+test("a stop that cannot read /proc fails and leaves no timer, and its repeat sends no second signal", async () => {
+  const { machine, stop } = await startContainer("./helper &\n./game --save=1.5");
+  const asked = new Set<string>();
+  void machine
+    .until(() => !machine.running().some(({ name }) => name === "start"))
+    .then(() => machine.clock.sleep(500))
+    .then(() => Object.assign(machine, { readError: "EMFILE" }));
+  expect(await stop({ target: "Game" }, { asked })).toEqual({
+    "0": "STOP start, TERM game",
+    "1": "saved, TERM start, CONT start",
+    "2": "failed: EMFILE",
+  });
+  expect(machine.clock.pending).toBe(0);
+  machine.readError = undefined;
+  expect(await stop({ target: "Game" }, { asked })).toEqual({ "1": "TERM helper, done" });
+});
+
+test("the target Game has no effect where the holder of a port cannot be seen", async () => {
+  const { stop } = await startContainer("./game");
+  onTestFinished(replaceMembers(globalThis, { process: Object.create(process, { platform: { value: "darwin" } }) }));
+  expect(await stop({ target: "Game" })).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
+});
+
+test("an exit is noticed at once, and within a tenth of a second after a long save", async () => {
+  for (const [exitsAt, limit] of [
+    [1, 5],
+    [20_000, 100],
+  ] as const) {
+    const clock = new FakeClock();
+    const noticed = pollUntil(() => clock.monotonic() >= exitsAt, clock).then(() => clock.monotonic());
+    await clock.advance(60_000);
+    expect((await noticed) - exitsAt).toBeLessThanOrEqual(limit);
+  }
+});
+
+test("the declared ports are the first one and the named ones", () => {
+  const others = { PORTAL: "1", HTTP_PORT: "2", OLD_STADION_PORT_A: "3", STADION_PORT_EMPTY: "", STADION_PORT_B: "b" };
+  expect(declaredPortsIn({ PORT: "7000", STADION_PORT_CAVES: "7001", ...others })).toEqual([7000, 7001]);
+});
