@@ -109,15 +109,14 @@ test("a signal that the command has survived begins none", async () => {
   expect(await record(() => game.pass("SIGHUP"))).toEqual({ "0": "HUP start, reloaded, done" });
 });
 
-test("nor does one that arrives during a stop", async () => {
-  const { machine, game, record } = await start("./game --save=4", { target: "Command" });
+test("nor does one that arrives during a stop, which would cut the save short", async () => {
+  const { machine, game, record } = await start("trap 'kill $!; wait' TERM\n./game --save=4 & wait");
   const both = async () => {
-    game.stop({ command: ["quit"] });
-    await machine.clock.sleep(500);
-    machine.find("game").signal("SIGTERM");
+    game.stop({});
+    await machine.clock.sleep(1000);
     game.pass("SIGHUP");
   };
-  expect(await record(both)).toEqual({ "0": "input: quit, HUP start", "4": "saved, done" });
+  expect(await record(both)).toEqual({ 0: "TERM start", 1: "HUP start", 4: "saved, done" });
 });
 
 test("after Ctrl-C, a game that has had the terminal's signal gets no other, whatever the target", async () => {

@@ -121,6 +121,15 @@ describe("the target Game", () => {
     });
   });
 
+  test("redirected streams and inherited files do not keep a launcher from being paused", async () => {
+    const { machine, stop } = await startContainer("python --loops -- ./game </dev/null >log 2>log");
+    for (const { files } of [machine.supervisor, machine.find("python")]) files.set(9, { link: "/run/lock" });
+    expect(await stop({ target: "Game" })).toEqual({
+      "0": "STOP start, STOP python, TERM game",
+      "2": "saved, TERM python, CONT python, TERM start, CONT start, done",
+    });
+  });
+
   test("a plain loop in another language is paused", async () => {
     expect(await stop("exec python --loops -- ./game")).toEqual({
       "0": "STOP python, TERM game",
@@ -218,6 +227,41 @@ describe("the target Game", () => {
       "0": "STOP start, TERM game",
       "2": "saved, TERM start, CONT start",
       "3": "Enter, TERM helper, backup, done",
+    });
+  });
+
+  test("an inner script that waits does not cost the outer one its helper", async () => {
+    const files = { inner: "./shard --port=0 &\ntrap 'wait; exit' TERM\n./game" };
+    expect(await stop("./helper &\n./inner", {}, files)).toEqual({
+      "0": "STOP start, STOP inner, TERM game",
+      "2": "saved, TERM inner, CONT inner",
+      "3": "Enter, TERM shard",
+      "4": "Enter",
+      "5": "shard saved, TERM start, CONT start",
+      "6": "TERM helper, done",
+    });
+  });
+
+  test("a worker that still has the game's socket is not taken for a restarted game", async () => {
+    const { machine, stop } = await startContainer(`${BACKS_UP}\n./game`);
+    machine.find("game").fork(["worker"]).listen("UDP/7000");
+    expect(await stop({ target: "Game" })).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved, TERM start, CONT start",
+      "3": "Enter",
+      "4": "Enter",
+      "5": "backup",
+      "6": "TERM worker, done",
+    });
+  });
+
+  test("a saving game keeps its own tail, and a script that has outlived its game keeps its sleep", async () => {
+    const { command, stop } = await startContainer("exec ./game");
+    command.fork(["tail", "-f", "log"]);
+    expect(await stop({ target: "Game" })).toEqual({ "0": "TERM game", "2": "saved, TERM tail, done" });
+    expect(await (await startContainer(`${BACKS_UP}\nsleep 4`)).stop({ target: "Game" })).toEqual({
+      "0": "TERM start",
+      "6": "backup, done",
     });
   });
 

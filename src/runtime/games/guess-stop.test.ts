@@ -182,11 +182,45 @@ describe("a script with a trap", () => {
     });
   });
 
-  test("gets an empty line if it waits for a key", async () => {
-    expect(await stop("trap 'kill $g; wait $g; read key; echo backup' TERM\n./game & g=$!\nwait")).toEqual({
+  test("does not wait for a sleep in the background either", async () => {
+    expect(await stop("trap 'kill $!; wait; echo backup' TERM\nsleep 600 &\n./game & wait")).toEqual({
       "0": "TERM start",
       "2": "saved",
-      "3": "Enter, backup, done",
+      "3": "TERM sleep, backup, done",
+    });
+  });
+
+  test("keeps a tail that feeds the game's console", async () => {
+    expect(await stop(`${BACKS_UP}\ntail -f console | ./game`)).toEqual({
+      "0": "TERM start",
+      "1": "warning, TERM game",
+      "3": "saved",
+      "4": "TERM tail",
+      "7": "backup, done",
+    });
+  });
+
+  test("is freed from its tail if it has outlived its game", async () => {
+    expect(await stop(`${BACKS_UP}\ntail -f log`)).toEqual({
+      "0": "TERM start",
+      "1": "TERM tail",
+      "4": "backup, done",
+    });
+  });
+
+  test("is not started again by an outer loop", async () => {
+    expect(await stop("while :; do ./trapping; done", {}, { trapping: forwards("./game") })).toEqual({
+      "0": "TERM start, TERM trapping",
+      "2": "saved, done",
+    });
+  });
+
+  test("gets an empty line if it waits for a key", async () => {
+    expect(await stop("./helper &\ntrap 'kill $g; wait $g; read key; echo backup' TERM\n./game & g=$!\nwait")).toEqual({
+      "0": "TERM start",
+      "2": "saved",
+      "3": "Enter, backup",
+      "4": "TERM helper, done",
     });
   });
 });
@@ -246,6 +280,17 @@ describe("a trap on EXIT", () => {
     });
   });
 
+  test("is signalled if the game is not known by its port, or has another stop signal", async () => {
+    expect(await stop("trap 'echo backup' EXIT\n./game --port=0")).toEqual({
+      "0": "TERM start, backup, warning, TERM game",
+      "2": "saved, done",
+    });
+    expect(await stop("trap 'echo backup' EXIT\n./game", { signal: "SIGHUP" })).toEqual({
+      "0": "HUP start, backup, warning, HUP game",
+      "2": "saved, done",
+    });
+  });
+
   test("causes no wait if it only cleans up", async () => {
     expect(await stop("trap 'rm pid' EXIT\n./game & wait")).toEqual({
       "0": "TERM start, warning, TERM game",
@@ -288,6 +333,12 @@ describe("other launchers", () => {
     expect(await stop()).toEqual({ "0": "TERM python, TERM game", "2": "saved, done" });
   });
 
+  test("nor has one that dies of another stop signal", async () => {
+    const { command, stop } = await startContainer("exec python -- ./game");
+    command.wchan = "do_sigtimedwait";
+    expect(await stop({ signal: "SIGINT" })).toEqual({ "0": "INT python, INT game", "2": "saved, done" });
+  });
+
   test("su gets no signal, because it would kill the game", async () => {
     expect(await stop("exec su -- ./game")).toEqual({ "0": "TERM game", "2": "saved, done" });
   });
@@ -302,6 +353,28 @@ describe("other launchers", () => {
   test("a script that sends no signal may rely on an init that signals the group", async () => {
     const files = { waits: "trap 'wait; echo backup' TERM\n./game --save=4 & wait" };
     expect(await stop("exec tini -g -- ./waits", {}, files)).toEqual({ "0": "TERM tini", "4": "saved, backup, done" });
+  });
+
+  test("such an init is trusted for as long as it runs, and has passed the signal on whatever its exit code", async () => {
+    const files = { waits: "trap wait TERM\n./game --save=20 & wait", exits: "trap 'exit 143' TERM\n./game & wait" };
+    expect(await stop("exec tini -g -- ./waits", {}, files)).toEqual({ "0": "TERM tini", "20": "saved, done" });
+    expect(await stop("exec tini -g -- ./exits", {}, files)).toEqual({ "0": "TERM tini", "2": "saved, done" });
+  });
+
+  test("a script that survives SIGINT through such an init runs its remaining commands", async () => {
+    expect(await stop("exec tini -g -- ./inner", { signal: "SIGINT" }, { inner: "./game\necho backup" })).toEqual({
+      "0": "INT tini",
+      "2": "saved, backup, done",
+    });
+  });
+
+  test("such an init is not used if su is below it", async () => {
+    expect(await stop("exec tini -g -- su -- ./inner", {}, { inner: `${BACKS_UP}\n./game` })).toEqual({
+      "0": "TERM inner",
+      "1": "warning, TERM game",
+      "3": "saved",
+      "6": "backup, done",
+    });
   });
 
   test("a trap that passes the signal on is not doubled by such an init", async () => {
@@ -470,6 +543,23 @@ describe("a stop command", () => {
       "4": "TERM start, TERM game",
       "6": "saved, done",
     });
+  });
+
+  test("does not limit that loop's backup to a leftover's three seconds", async () => {
+    expect(await stop(`${BACKS_UP}\nwhile :; do ./game --console; done`, QUIT)).toEqual({
+      "0": "input: quit",
+      "2": "saved",
+      "4": "TERM start",
+      "5": "TERM game",
+      "7": "saved",
+      "10": "backup, done",
+    });
+  });
+
+  test("gives way to the signal soon if a program has exited without passing it on", async () => {
+    const { command, stop } = await startContainer("exec python -- ./game");
+    void command.readLine().then(() => command.exit(0));
+    expect(await stop(QUIT)).toEqual({ "0": "input: quit", "1": "TERM game", "3": "saved, done" });
   });
 
   test("does not leave the script in its tail", async () => {

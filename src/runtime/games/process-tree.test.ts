@@ -3,13 +3,15 @@
  *
  * @module-tag linux
  */
-import { spawn } from "node:child_process";
+import childProcess, { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { replaceMembers } from "#tests/fault-simulation/globals.ts";
 import { descriptorsOf, inputPipesOf, isGone, listenersAmong, type Member, membersOf, reads } from "./process-tree.ts";
 import { idlesForever, signalsGroup } from "./roles.ts";
 import { PORT, startContainer } from "./testing/fake-container.ts";
 import type { FakeProcess } from "./testing/fake-machine.ts";
+import { pretendPlatform } from "./testing/fake-proc.ts";
 
 const namesOf = (members: readonly Member[]) => members.map(({ name }) => name);
 
@@ -42,6 +44,9 @@ describe("the members of a game", () => {
     child.fork(["grandchild"]);
     machine.supervisor.fork(["stranger"]);
     expect(namesOf(await membersOf(tree))).toEqual(["bash", "helper", "game", "child", "grandchild"]);
+    const newestFirst = { ...tree, others: async () => (await tree.others()).toReversed() };
+    for (const name of ["twin", "second twin"]) machine.find("game").fork([name]);
+    expect(namesOf(await membersOf(newestFirst)).join()).toBe("bash,helper,game,child,grandchild,twin,second twin");
   });
 
   test("include a known orphan, but neither a zombie nor the next owner of a process ID", async () => {
@@ -105,7 +110,7 @@ describe("a command", () => {
   });
 
   test("has an inline script only after -c", async () => {
-    expect(await describeCommand(["/bin/busybox", "ash", "-ec", "./game"])).toMatchObject({
+    expect(await describeCommand(["/bin/busybox", "ash", "-ecu", "./game"])).toMatchObject({
       name: "ash",
       script: expect.stringContaining("\n./game"),
     });
@@ -137,6 +142,38 @@ describe("a command", () => {
   ] as const)("such as %s takes its mode from %j", async ([name, env, isGroup]) => {
     expect(signalsGroup(await describeCommand([name, "./game"], (each) => Object.assign(each, { env })))).toBe(isGroup);
   });
+});
+
+test("without /proc, ps and pgrep show the processes, and handlers are guessed", async () => {
+  const { machine, command, tree } = await startContainer("./game | tee log");
+  command.argv = ["sh", "-c", "./game | tee log"];
+  for (const argv of [
+    ["sh", "-c", "trap stop TERM"],
+    ["sh", "/unreadable"],
+  ])
+    command.fork(argv);
+  const spawnSync = (program: string, args: string[]) => {
+    const found = machine.running().find(({ pid }) => `${pid}` === args.at(-1));
+    const children = found?.children().map(({ pid }) => `${pid}\n`);
+    return {
+      stdout: program.endsWith("pgrep") ? children?.join("") : ` ${found?.parent?.pid} ${found?.argv.join(" ")}\n`,
+    };
+  };
+  onTestFinished(replaceMembers(childProcess, { spawnSync }));
+  pretendPlatform("darwin");
+  // The query loads the module anew, for that platform.
+  const portable = await import(`./process-tree.ts?${process.platform}`);
+  const all: Member[] = await portable.membersOf({ ...tree, others: async () => [command.pid - 1] });
+  expect(all.map(({ name, parent, catches }) => [name, parent === command.pid, catches("SIGTERM")])).toEqual([
+    ["sh", false, false],
+    ["game", true, true],
+    ["tee", true, false],
+    ["sh", true, true],
+    ["sh", true, true],
+  ]);
+  expect(all.every((each) => each.mayAwait("SIGTERM") && !each.ignores("SIGTERM"))).toBe(true);
+  machine.find("tee").exit(0);
+  expect(namesOf(all.filter(portable.isGone))).toEqual(["tee"]);
 });
 
 describe("under Wine", () => {

@@ -293,7 +293,7 @@ describe("trees", () => {
     const trapping = run("bash", outer, { caught: ["SIGTERM"] });
     const daemon = run("sh");
     const game = run("game", daemon);
-    const all = [init, older, outer, trapping, daemon, game, run("tail", trapping)];
+    const all = [run("agent"), init, older, outer, trapping, daemon, game, run("tail", trapping)];
     expect(launchersOf(game, all, init.pid, "SIGTERM")).toEqual([init, outer, trapping, daemon]);
     expect(launchersOf(trapping, all, init.pid, "SIGTERM")).toEqual([init, outer]);
     expect(launchersOf(init, all, init.pid, "SIGTERM")).toEqual([]);

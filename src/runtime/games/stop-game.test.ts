@@ -3,6 +3,7 @@
  *
  * @module-tag linux
  */
+import fs from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { replaceMembers } from "#tests/fault-simulation/globals.ts";
 import type { Clock } from "../clock.ts";
@@ -10,6 +11,7 @@ import { FakeClock } from "../testing/fake-clock.ts";
 import { stopGame } from "./stop-game.ts";
 import { declaredPortsIn, pollUntil, type StopRequest } from "./stop-request.ts";
 import { PORT, startContainer } from "./testing/fake-container.ts";
+import { pretendPlatform } from "./testing/fake-proc.ts";
 
 describe("a supervisor that restarts during a stop", () => {
   /** The first supervisor dies after `seconds`. Its successor knows only what it has noted. */
@@ -90,6 +92,26 @@ describe("a process ID that is reused", () => {
     expect(await stop({ target: "Game" })).toEqual({ "0": "STOP start, TERM game", "2": "saved, done" });
   });
 
+  test("is not killed in place of a leftover script that has just exited", async () => {
+    const { machine, stop } = await startContainer("(trap : TERM; while :; do sleep 600; done) &\nexec ./game");
+    const sleep = machine.find("sleep");
+    sleep.handlers.set("SIGTERM", "ignore");
+    machine.clock.after(5000, () => {
+      sleep.exit(0);
+      machine.processes.splice(machine.processes.indexOf(sleep), 1);
+      const next = machine.nextId;
+      machine.nextId = sleep.pid;
+      machine.supervisor.fork(["stranger"]);
+      machine.nextId = next;
+    });
+    expect(await stop()).toEqual({
+      "0": "TERM game",
+      "2": "saved",
+      "3": "TERM subshell",
+      "6": "KILL subshell, TERM sleep, done",
+    });
+  });
+
   test("is signalled although its last owner was", async () => {
     const { command, stop } = await startContainer("exec ./game");
     expect(await stop({}, { asked: new Set([`${command.pid}/1`]) })).toEqual({ "0": "TERM game", "2": "saved, done" });
@@ -120,6 +142,16 @@ describe("the game's output", () => {
       "2": "saved, TERM start, CONT start",
       "3": "TERM helper, done",
     });
+  });
+
+  test("need not be held for the stop to go on", async () => {
+    const { machine, stop } = await startContainer("./game | tee log");
+    const openSync = () => {
+      throw new Error("EACCES");
+    };
+    onTestFinished(replaceMembers(fs, { openSync }));
+    expect(await stop()).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
+    expect(machine.clock.pending).toBe(0);
   });
 
   test("is not taken from the supervisor's own log", async () => {
@@ -159,6 +191,20 @@ describe("the log of a stop", () => {
         'stop +2s: "game" exited',
         'stop +2s: "bash" exited with code 0',
       ]);
+  });
+
+  test("has an exit code that arrives late, and no exit of a logger that needed no signal", async () => {
+    expect(await stepsOf("./game --save=0 | tee log", { target: "Game" })).toEqual([
+      'stop +0s: sending SIGSTOP to "bash"',
+      'stop +0s: sending SIGTERM to "game"',
+      'stop +0s: "game" exited with code 0',
+      'stop +0s: sending SIGTERM to "bash"',
+      'stop +0s: "bash" exited with code 143',
+    ]);
+    expect(await stepsOf("exec ./game --save=0", { target: "Game" })).toEqual([
+      'stop +0s: sending SIGTERM to "game"',
+      'stop +0s: "game" exited with code 0',
+    ]);
   });
 
   test("says when both a trap and its game were signalled", async () => {
@@ -228,7 +274,7 @@ test("a stop that cannot read /proc fails and leaves no timer, and its repeat se
 
 test("the target Game has no effect where the holder of a port cannot be seen", async () => {
   const { stop } = await startContainer("./game");
-  onTestFinished(replaceMembers(globalThis, { process: Object.create(process, { platform: { value: "darwin" } }) }));
+  pretendPlatform("darwin");
   expect(await stop({ target: "Game" })).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
 });
 

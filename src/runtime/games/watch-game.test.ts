@@ -60,7 +60,7 @@ describe("a script has", () => {
     expect(await below()).toEqual({ "5": "done" });
   });
 
-  test.for(["12", "12s", "0.2m", "60", "61", "2m"])(
+  test.for(["12", "12s", "0.2m", "60", "61", "2m", "1h"])(
     "one more sleep if it polls at least once a minute: %s",
     async (time) => {
       const { crash } = await setUp(`./game &\nwhile :; do sleep ${time}; done`, { graceMs: 1000 });

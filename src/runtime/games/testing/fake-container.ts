@@ -51,7 +51,8 @@ const copiesInput: Program = async (self) => {
 };
 
 const works: Program = async (self) => {
-  await self.sleep(Number(self.argv[1]));
+  const [, count, unit = ""] = /^([\d.]+)(.?)/.exec(self.argv[1] ?? "") ?? [];
+  await self.sleep(Number(count) * ({ m: 60, h: 3600 }[unit] ?? 1));
   if (self.name !== "sleep") self.machine.note(`${self.name} finished`);
   return 0;
 };

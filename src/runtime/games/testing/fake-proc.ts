@@ -90,7 +90,7 @@ export function useFakeProc(machine: FakeMachine): void {
   const linkAt = (path: string): string => fileAt(path).link;
   const own = machine.supervisor.files;
   const isFake = (file: unknown): boolean =>
-    typeof file === "number" ? own.has(file) && file > 2 : typeof file === "string" && /^\/proc(\/|$)/.test(file);
+    typeof file === "number" ? file > FIRST_DESCRIPTOR : typeof file === "string" && /^\/proc(\/|$)/.test(file);
   const either =
     (real: (...args: never[]) => unknown, fake: (...args: never[]) => unknown) =>
     (...args: never[]): unknown =>
@@ -128,9 +128,10 @@ export function useFakeProc(machine: FakeMachine): void {
     }),
     replace(os, { uptime: () => machine.uptimeMs() / 1000 }),
     replace(process, {
-      kill: (pid: number, signal: NodeJS.Signals) => {
+      kill: (pid: number, signal: NodeJS.Signals | 0) => {
         const target = visible(machine).find((each) => each.pid === pid) ?? fail("ESRCH");
         if (target.isForeign) fail("EPERM");
+        if (signal === 0) return true;
         if (signal !== "SIGCONT" || target.isPaused) machine.note(`${signal.slice(3)} ${target.name}`);
         target.signal(signal);
         return true;
@@ -142,4 +143,11 @@ export function useFakeProc(machine: FakeMachine): void {
     for (const restore of restores) restore();
     syncBuiltinESMExports();
   });
+}
+
+/** Until the test ends. */
+export function pretendPlatform(value: NodeJS.Platform): void {
+  const { platform } = process;
+  Object.defineProperty(process, "platform", { value });
+  onTestFinished(() => void Object.defineProperty(process, "platform", { value: platform }));
 }
