@@ -14,15 +14,18 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { collectSnapshots } from "#local/control-plane/snapshot-collector.ts";
 import { imagesOf, loadImages } from "#operations/images.ts";
 import { scanBuild, snapshotFolder, snapshotsFolder } from "#operations/snapshots/store.ts";
+import { limitRoom } from "#operations/snapshots/testing/folders.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
+import { copiedCommand, resolveInCopy } from "./copied-build.ts";
 
 async function setUp() {
   const cli = await openCommandLine();
@@ -51,6 +54,8 @@ async function setUp() {
   };
 }
 
+const UDP = { protocol: "UDP" } as const;
+
 const edit = (from: string, to: string) =>
   writeFileSync("fleet.yaml", readFileSync("fleet.yaml", "utf8").replace(from, to));
 
@@ -63,6 +68,50 @@ test("the program and its script run from the copy, however they are written", a
     expect((await mapping())?.command).toEqual(["/bin/sh", "-e", "./game"]);
   }
   expect((await release(["./game", "--map=build/map"])).err).toMatch(/^Warning: build\/map is not in /);
+});
+
+test("the folder must exist, and must not have the home folder", () => {
+  for (const folder of [homedir(), dirname(homedir())].filter((each) => existsSync(each)))
+    expect(() => copiedCommand(folder, ["./game"], UDP)).toThrow("has your home folder");
+  for (const path of [import.meta.filename, `${import.meta.dirname}/missing`])
+    expect(() => copiedCommand(path, ["./game"], UDP)).toThrow("is not one");
+});
+
+test("only the program and its script are looked for in the current folder, and after the build", async () => {
+  const { home } = await setUp();
+  mkdirSync("build/build");
+  writeFileSync("build/build/map", "");
+  const copied = (...words: string[]) => copiedCommand("build", words, UDP);
+  expect(copied("sh", "build/map")).toMatchObject({ command: ["sh", "build/map"], warnings: [] });
+  expect(copied("./game", "build/game").command).toEqual(["./game", "build/game"]);
+  expect(copied("sh", "build/game", "build/game").command).toEqual(["sh", "./game", "build/game"]);
+  expect(() => copied("node", `${home}/build/build`)).toThrow("has an absolute path inside");
+  expect(resolveInCopy(copied("game", "map"), `${home}/build`)).toEqual(["./game", "map"]);
+  const env = [
+    { name: "MAP", value: "build/game" },
+    { name: "MAPS", value: `${home}/build` },
+  ];
+  expect(copiedCommand("build", ["./game"], { ...UDP, env }).warnings).toEqual([
+    expect.stringMatching(/^build\/game is not in /),
+    expect.stringMatching(/^the variable MAPS leads to /),
+  ]);
+});
+
+test("a release that is refused or cannot be stored changes neither the fleet nor the snapshots", async () => {
+  const { release, run, client, fleet, maps } = await setUp();
+  mkdirSync("world");
+  symlinkSync("../world", "build/world");
+  await release();
+  const state = async () => [(await fleet()).spec, await loadImages(client), maps()];
+  const before = await state();
+  writeFileSync("build/map", "two");
+  expect((await run("run --timeout=0 --name=Not_A_Name --copy=build -- ./game")).code).not.toBe(ACCEPTED);
+  renameSync("build/world", "link");
+  expect((await release()).err).toContain("is no longer a link");
+  renameSync("link", "build/world");
+  limitRoom(() => 0);
+  expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("the disk is too full") });
+  expect(await state()).toEqual(before);
 });
 
 test("a path that may name the saves is refused, and nothing is stored", async () => {
@@ -224,12 +273,19 @@ test("run and undo warn of a script that starts code in the original folder", as
 });
 
 test("an older agent is given no copied build, and could not start in one", async () => {
-  const { release, agent, mapping } = await setUp();
+  const { release, run, agent, mapping } = await setUp();
   await release();
   const { cwd = "." } = (await mapping()) ?? {};
   expect(existsSync(cwd)).toBe(false);
   agent.running = { pid: 1, version: "0.6.0", ready: true };
   expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("(0.6.0) cannot copy") });
+  await run("init lobby --image lobby:1 --copy build -- ./game");
+  expect(await run("apply -f fleet.yaml")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("(0.6.0) cannot copy"),
+  });
+  agent.running = undefined;
+  expect((await release()).code).toBe(ACCEPTED);
 });
 
 test("a snapshot is kept while a revision or a server uses it", async () => {
@@ -254,6 +310,16 @@ test("a snapshot is kept while a revision or a server uses it", async () => {
   await client.delete(GAMESERVERS, "default", "last");
   await collect();
   expect(maps()).toEqual([]);
+});
+
+test("a match keeps its snapshot through a release that leaves no revision of it", async () => {
+  const { release, client, fleet, maps, collect } = await setUp();
+  await release();
+  await client.create(GAMESERVERS, { ...gameServer("match"), spec: (await fleet()).spec.template.spec });
+  writeFileSync("build/map", "two");
+  await release();
+  await collect();
+  expect(maps()).toEqual(["one", "two"]);
 });
 
 test("the collector deletes what a killed command left, and nothing through a link", async () => {

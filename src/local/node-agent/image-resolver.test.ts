@@ -111,3 +111,9 @@ test("a change or deletion of the image map is reported and takes effect immedia
   await expect.poll(() => commandOf(images, "game")).toEqual(["y"]);
   expect(changes).toBe(2);
 });
+
+test("a copied build's snapshot is in the data folder", async () => {
+  const snapshot = { id: "a".repeat(32), source: "/project/build" };
+  const { images } = await open({ game: { command: ["./game"], snapshot } });
+  expect((await images.resolve("game"))?.snapshotFolder).toBe(`/data/build-snapshots/${snapshot.id}`);
+});

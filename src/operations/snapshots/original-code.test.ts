@@ -81,3 +81,24 @@ test.runIf(process.platform === "linux" && onPath("cc"))("a program's library pa
     expect(await warnings("./game"), flags).toEqual(Array(count).fill(expect.stringMatching(/^game loads .*\$ORIGIN/)));
   }
 });
+
+test("scripts are followed through other scripts, but not through data or other languages", async () => {
+  const { warnings } = build({
+    start: "#!/bin/sh\n. ./game.env\n./start; ./bin/serve.js notes.txt binary\n",
+    "game.env": "sh scripts/last.sh",
+    "scripts/last.sh": "cd @",
+    "my-scripts/last.sh": "cd @",
+    "bin/serve.js": '#!/usr/bin/env node\nconsole.log("@")',
+    "notes.txt": "Built in @",
+    binary: "\0 @",
+  });
+  expect(await warnings("./start")).toEqual([expect.stringMatching(/^scripts\/last.sh may load code/)]);
+});
+
+test("files with the same remedy share one warning", async () => {
+  const { warnings } = build({ "a.sh": "cd @", "b.sh": "cd @", "c.sh": "cd @", "site-packages/game.pth": "@" });
+  expect(await warnings("sh", "-c", "./a.sh && ./b.sh | ./c.sh")).toEqual([
+    expect.stringMatching(/^a.sh \(and 2 more\) may load code/),
+    expect.stringMatching(/^site-packages\/game.pth loads code/),
+  ]);
+});
