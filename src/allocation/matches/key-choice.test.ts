@@ -20,6 +20,7 @@ import {
 import { allocatedAs } from "#tests/process-harness/allocator-fixtures.ts";
 import { badPolicy, type Failure, failure, noServer } from "../failure.ts";
 import { type Allocate, allocated, refused } from "../outcome.ts";
+import type { FindPlaces } from "./clusters.ts";
 import { currentServer } from "./current-server.ts";
 import { KeyChain } from "./decide-key-chain.ts";
 import { refusal } from "./service.ts";
@@ -47,13 +48,17 @@ const hasEnded = (name: string) =>
 type Result = Partial<GameServerAllocationStatus> | Failure;
 
 /**
- * Sends one multi-cluster request for the match `m`. `results` has what each key leads to, and other keys take the
- * server `new` in the cluster `us`.
+ * Sends one multi-cluster request for the match `m`. `results` has what each key leads to, or a list for its
+ * successive uses. Other keys take the server `new` in the cluster `us`.
  */
 async function allocate(
   scripts: { local?: Script; us?: Script; asia?: Script },
   spec: GameServerAllocationSpec = {},
-  { results = {}, onSend, ...options }: CallOptions & { results?: Record<string, Result>; onSend?: () => void } = {},
+  {
+    results = {},
+    onSend,
+    ...options
+  }: CallOptions & { results?: Record<string, Result | Result[]>; onSend?: () => void } = {},
 ) {
   const clock = new FakeClock();
   const places = Object.entries({ local: {}, us: {}, ...scripts }).map(([name, each]) =>
@@ -67,7 +72,8 @@ async function allocate(
       throw new Error("the request goes round in circles");
     calls.push(call);
     onSend?.();
-    const result = results[key] ?? {};
+    const given = results[key];
+    const result = (Array.isArray(given) ? given.shift() : given) ?? {};
     if ("code" in result) return refused(result);
     const { gameServerName = "new" } = result;
     const metadata = { annotations: { [MATCH_UID_ANNOTATION]: `${gameServerName}-uid` } };
@@ -75,7 +81,9 @@ async function allocate(
   };
   const given = requestOf({ matchId: "m", multiClusterSetting: { enabled: true }, ...spec });
   const request = withMatchId({ ...given, metadata: { namespace: "default" } }, false);
-  const running = currentServer(async () => places)(request, callFor(request, clock, options), next).then((outcome) =>
+  const placesOf: FindPlaces = async (_, { caller }) =>
+    places.filter(({ namespace }) => caller.namespaces?.includes(namespace) ?? true);
+  const running = currentServer(placesOf)(request, callFor(request, clock, options), next).then((outcome) =>
     outcome.type === "allocated"
       ? { server: outcome.response.status?.gameServerName }
       : { reason: outcome.failure.info.reason, message: outcome.failure.message },
@@ -260,6 +268,27 @@ describe("a replacement", () => {
     expect([await repeat(), await repeat(fromClient())]).toMatchObject([{ server: "b" }, { server: "new" }]);
   });
 
+  test("that is repeated after its claim has timed out marks the server that it takes instead", async () => {
+    const us = has(ended("a"), ended("b", { key: keyAfter("a"), generation: 2 }));
+    const results = { [keyAfter("a")]: [{ gameServerName: "b", ended: true }, { gameServerName: "c" }] };
+    const { server, marks } = await allocate({ us }, { excludeServers: ["a"] }, { results });
+    expect([server, marks]).toMatchObject(["c", [{ gameServerName: "c", generation: 2 }]]);
+  });
+
+  test.each([
+    ["one key", [ended("a"), ended("b")]],
+    ["unrelated keys", [ended("a", { key: keyAfter("x") }), ended("b", { key: keyAfter("y") })]],
+  ])("gets the same key in whatever order its servers with %s have started", async (_, [a, b]) => {
+    const keysWith = async (first = {}, second = {}) =>
+      (await allocate({ us: has({ ...first, startedAt: "1" }, { ...second, startedAt: "2" }) }, {}, fromClient())).keys;
+    expect(await keysWith(a, b)).toEqual(await keysWith(b, a));
+  });
+
+  test("of a client of 0.3.0 outranks no server if the one in its key has ended", async () => {
+    const { marks } = await allocate({ us: has(ended("a")) }, { idempotencyKey: keyAfter("a") });
+    expect(marks).toMatchObject([{ gameServerName: "new", generation: 0 }]);
+  });
+
   test("raises the generation of a server that another call has already taken", async () => {
     const [key, results] = [keyAfter("a"), { [keyAfter("a")]: { gameServerName: "b", replayed: true } }];
     const scripts = { us: has(ended("a"), on("b", { key, generation: 1 })) };
@@ -397,6 +426,11 @@ describe("a confirmation", () => {
     expect(await allocate({}, confirm, { results })).toMatchObject({ server: "c" });
   });
 
+  test("does not stop at a server that a stale lookup still shows as running", async () => {
+    const results = { [FIRST]: hasEnded("a"), [keyAfter("a")]: { gameServerName: "b" } };
+    expect(await allocate({ us: has(on("a")) }, confirm, { results })).toMatchObject({ server: "b" });
+  });
+
   test("reports the end of its own server if no replacement runs", async () => {
     const results = { [FIRST]: hasEnded("a"), [keyAfter("a")]: hasEnded("b"), [keyAfter("b")]: UNKNOWN_KEY };
     expect(await allocate({ us: has(on("a")) }, confirm, { results })).toMatchObject({
@@ -447,6 +481,16 @@ describe("other requests", () => {
       sent: [{ key: spec.idempotencyKey ?? FIRST, home: undefined, excluded: spec.excludeServers }],
       marks: [],
     });
+  });
+
+  test("a caller neither gets nor replaces a server outside its namespaces", async () => {
+    const us = { ...has(on("a")), namespace: "games" };
+    for (const spec of [{}, { excludeServers: ["a"] }])
+      expect(await allocate({ us }, spec, { namespaces: ["default"] })).toMatchObject({
+        sent: [{ home: undefined }],
+        lookups: ["local"],
+        marks: [],
+      });
   });
 
   test("a request for this cluster asks the others only for a replacement", async () => {

@@ -272,6 +272,7 @@ describe("a leader that goes silent", () => {
   test.each([200, 60_000])("keeps its client through a pause of under a second (pulls every %i ms)", async (pullMs) => {
     const { leader, standby, send, wait } = await open({}, pullMs);
     await send(KEYED);
+    await wait(1000);
     leader.link.pause();
     await wait(900);
     leader.link.resume();
@@ -471,6 +472,17 @@ describe("a leader that loses its lease", () => {
     standby.lead();
     await wait(500);
     expect([plain.result, leader.calls[0]?.signal.aborted, standby.keys()]).toEqual([UNKNOWN, true, []]);
+  });
+
+  test("does not start a request that was on its way, and the next leader gets it", async () => {
+    const { leader, standby, send, wait } = await open();
+    leader.link.pause();
+    await send();
+    leader.standBy();
+    standby.lead();
+    leader.link.resume();
+    await wait(500);
+    expect([leader.keys(), standby.keys()]).toEqual([[], [""]]);
   });
 
   test("is left for the next leader, even if its client has come back to it meanwhile", async () => {

@@ -66,10 +66,12 @@ describe("a confirmation", () => {
 });
 
 describe("a request whose match runs in another cluster", () => {
+  /** A cluster that refuses connections does so for 700 ms. */
   async function sendHome(behavior: Behavior, spec: GameServerAllocationSpec = {}, delayMs = 0) {
     const { world, clock, allocate, endpoint } = await openFakeClusters(["local", "far"]);
     await world.make(serverOf("idle"));
     const far = Object.assign(endpoint("far"), { behavior, delayMs });
+    if (behavior === "refusing") clock.after(700, () => Object.assign(far, { behavior: "working" }));
     const given = requestOf({ ...KEY, multiClusterSetting: { enabled: true }, waitSeconds: 30, ...spec });
     const request = { ...given, metadata: { namespace: "default" } };
     const call = { ...callFor(request, clock, { timeoutMs: 3000 }), home: { policy: policyOf("far", 1) } };
@@ -89,6 +91,10 @@ describe("a request whose match runs in another cluster", () => {
   test("gives that cluster nearly all of its time, because it has no other", async () => {
     const { status, calls } = await sendHome("working", {}, 2400);
     expect([status?.source, calls.length, calls[0]?.timeoutMs]).toEqual(["far", 1, 2750]);
+  });
+
+  test("waits for a brief outage there to end", async () => {
+    expect((await sendHome("refusing")).status).toMatchObject({ source: "far" });
   });
 
   test("does not wait there for a new server", async () => {

@@ -1,10 +1,12 @@
 /** Releases of a fleet that launches on allocation. */
 
 import { expect, test } from "vitest";
+import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
+import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { isTestServer, restartTestMs, testRunMs } from "#rules/gameserver/launch.ts";
 import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
@@ -212,7 +214,10 @@ test("the result of a second start is not lost when writes fail, or the controll
 
 test("a launch that fails with a value that has loaded before counts against the build", async () => {
   const launch = { when: "Allocated" as const, parameters: [{ name: "MAP", default: "harbor" }] };
-  const { world, traffic } = await fixed(3, { spec: { template: { spec: { ...spec.template.spec, launch } } } });
+  const { world, traffic } = await fixed(5, {
+    spec: { template: { spec: { ...spec.template.spec, launch } } },
+    matchMs: 36_000_000,
+  });
   const failedAfter = async (MAP: string, loads: boolean) => {
     const { gameServer } = (await world.allocate("arena", { parameters: { MAP } })) as { gameServer: GameServer };
     if (loads) await world.api.client.update(GAMESERVERS, annotate(gameServer, { [LOADED_ANNOTATION]: "true" }));
@@ -220,9 +225,35 @@ test("a launch that fails with a value that has loaded before counts against the
     await traffic.idle(3000, 1000);
     return (await traffic.rollout()).matches?.failed ?? 0;
   };
-  expect([
-    await failedAfter("dunes", true),
-    await failedAfter("typo", false),
-    await failedAfter("dunes", false),
-  ]).toEqual([0, 0, 1]);
+  await failedAfter("dunes", true);
+  await world.stopControllers();
+  world.startControllers();
+  await traffic.idle(1000);
+  await failedAfter("mesa", true);
+  const counts: number[] = [];
+  for (const map of ["typo", "dunes", "mesa"]) counts.push(await failedAfter(map, false));
+  expect(counts).toEqual([0, 1, 2]);
+});
+
+test("tests that fail are retried with a back-off, which ends when one passes", async () => {
+  const { world, traffic } = await fixed(0, options);
+  const tried = new Set<string | undefined>();
+  traffic.behavesAs = ({ metadata }) => (tried.add(metadata.name).size <= 3 ? "exits" : "good");
+  await world.scale("arena", 3);
+  await traffic.idle(10_000);
+  expect(tried.size).toBeLessThanOrEqual(3);
+  for (let seconds = 0; seconds < 30 && (await world.servers()).every(isTestServer); seconds++)
+    await traffic.idle(1000);
+  expect((await world.servers()).filter((server) => !isTestServer(server))).toHaveLength(3);
+});
+
+test("the replacement of a test server is a test server too", async () => {
+  const { world, traffic } = await fixed(0, options);
+  await traffic.release("hangs");
+  await world.scale("arena", 1);
+  await traffic.idle(STUCK_MS + 10_000, 10_000);
+  const [stuck] = (await world.servers()) as [GameServer];
+  await world.api.client.update(GAMESERVERS, annotate(stuck, { [REPLACE_ANNOTATION]: "NodeCordoned" }));
+  await world.pass(1000, 1000);
+  expect((await world.servers()).map(isTestServer)).toEqual([true, true]);
 });
