@@ -125,6 +125,16 @@ describe("a repeat", () => {
     expect(await allocate({ us: has(on("a", server)) }, { claimTimeoutSeconds }, options)).toMatchObject({ marks });
   });
 
+  test("within a call returns to the server that the call has taken", async () => {
+    const { sent } = await allocate({ us: has(on("a", { nonce: "own" })) }, {}, fromClient({ retryMs: 1000 }));
+    expect(sent).toMatchObject([{ home: "us" }]);
+  });
+
+  test("within a call leaves most of its time for the allocation if a cluster is silent", async () => {
+    const { sent } = await allocate({ us: { all: SILENT } }, {}, { ...fromClient({ retryMs: 1000 }), timeoutMs: 400 });
+    expect(sent).toMatchObject([{ ms: 100 }]);
+  });
+
   test("ignores another fleet's match with the same ID", async () => {
     const { sent } = await allocate({ us: has(on("a", { fleet: "duel", key: keyAfter("x") })) });
     expect(sent).toMatchObject([{ key: FIRST, home: undefined }]);
@@ -392,6 +402,12 @@ describe("a confirmation", () => {
   test.each([
     ["may have players", on("a", { nonce: "other" }), { ...second, nonce: "own" }, { key: FIRST, home: "local" }],
     ["has leaked from its call", on("a", { nonce: "own" }), { ...second, nonce: "own" }, { home: "us" }],
+    [
+      "ranks equally",
+      on("a", { nonce: "own" }),
+      { ...second, generation: 0, nonce: "own", startedAt: "2" },
+      { home: "local" },
+    ],
     ["has been replaced", on("a"), { ...second, generation: 2 }, { key: keyAfter("a"), home: "us" }],
     ["is marked as replaced", on("a", { state: "Replaced" }), second, { home: "us", excluded: undefined }],
     ["has ended", ended("a"), second, { key: keyAfter("a"), home: "us" }],
