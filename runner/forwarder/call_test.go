@@ -116,6 +116,7 @@ func TestACallFailsAfterWaitingForThirtySeconds(t *testing.T) {
 		p.expect("calls", []*result{write, read}, "[open open]")
 		wait(time.Millisecond)
 		p.expect("calls", []*result{write, read}, "[unavailable unavailable]")
+		p.expect("type", write.response.Header.Get("Content-Type"), map[protocol]string{grpc: "application/grpc", rest: "application/json"}[g.protocol])
 		p.server.restart("1")
 		p.expect("next call", g.call("Ready"), "ok")
 		p.expectCalls("Ready")
@@ -266,14 +267,29 @@ func TestACrashRepeatsReadsAndFailsWrites(t *testing.T) {
 	}
 }
 
+func TestAWriteIsNotRepeatedEvenIfGoTakesItForHarmless(t *testing.T) {
+	inPod(t, func(p *pod) {
+		g := p.game(rest)
+		p.server.beManual()
+		request := g.request("Shutdown", nil)
+		request.Header.Set("Idempotency-Key", "key")
+		call := g.send(request)
+		p.server.last().do(true, func() { panic(http.ErrAbortHandler) })
+		wait(time.Second)
+		p.expect("call", call, "unavailable")
+		p.expectCalls("Shutdown")
+	})
+}
+
 func TestALargeResponseThatACrashCutsIsNoSuccess(t *testing.T) {
 	inEachProtocol(t, func(p *pod, g *game) {
+		g.call("GetGameServer/earlier")
 		p.server.beManual()
 		call := g.call("GetGameServer")
 		p.server.last().write(strings.Repeat("x", 10_000))
 		p.server.restart("1")
 		p.expect("call", call, map[protocol]string{grpc: "unavailable", rest: "broken"}[g.protocol])
-		p.expectCalls("GetGameServer")
+		p.expectCalls("GetGameServer/earlier", "GetGameServer")
 	})
 }
 
@@ -319,6 +335,48 @@ func TestNoWaitingCallReachesAnotherRun(t *testing.T) {
 			p.expectCalls("GetGameServer", "Shutdown/refused", "Ready")
 		})
 	}
+}
+
+func TestARefusedCallReachesNoOtherRunThatIsServedAtOnce(t *testing.T) {
+	inEachProtocol(t, func(p *pod, g *game) {
+		p.server.beManual()
+		call := g.call("Shutdown")
+		p.server.update(func() { p.server.run = "2" })
+		p.server.last().refuseAsStopping()
+		wait(time.Second)
+		p.expect("call", call, "unavailable")
+		p.expectCalls("Shutdown")
+	})
+}
+
+func TestAWaitingWriteIsDeliveredIfAConnectionClosesJustBeforeItIsSent(t *testing.T) {
+	inPod(t, func(p *pod) {
+		p.server.beManual()
+		p.game(rest).call("SetLabel")
+		p.server.update(func() { p.server.runTime = 100 * time.Millisecond })
+		call := p.game(rest).call("Shutdown")
+		p.server.last().refuseAsStopping()
+		// The second write has connected, and waits for the first.
+		wait(102 * time.Millisecond)
+		p.server.restart("1")
+		p.expect("call", call, "ok")
+	})
+}
+
+func TestAWriteMovesOnFromAConnectionThatTakesNoMoreCalls(t *testing.T) {
+	inPod(t, func(p *pod) {
+		g := p.game(grpc)
+		g.call("WatchGameServer")
+		p.server.last().write(g.message("Ready"))
+		stopping := p.server.http
+		defer stopping.Close()
+		go stopping.Shutdown(p.Context())
+		wait(time.Millisecond)
+		p.server.start("1")
+		call := g.call("Shutdown")
+		wait(time.Second)
+		p.expect("call", call, "ok")
+	})
 }
 
 func TestTheFirstCallOfTheNextRunIsDeliveredAndCanBeRepeated(t *testing.T) {

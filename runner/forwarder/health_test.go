@@ -155,6 +155,27 @@ func TestAPingOfAStreamIsLimitedTo4096Bytes(t *testing.T) {
 	})
 }
 
+func TestHalfAPingIsNotPassedOn(t *testing.T) {
+	inEachProtocol(t, func(p *pod, g *game) {
+		stream := g.healthStream()
+		stream.write(g.ping("1")[:7])
+		stream.endRequest()
+		p.expect("pings", &p.server.last().body, "")
+	})
+}
+
+func TestARESTStreamKeepsItsConnectionOnlyIfItIsComplete(t *testing.T) {
+	inPod(t, func(p *pod) {
+		complete := p.game(rest).healthStream()
+		complete.endRequest()
+		refused := p.game(rest).healthStream()
+		p.server.last().deny()
+		wait(time.Second)
+		p.expect("streams", []*result{complete, refused}, "[ok denied]")
+		p.expect("close their connections", []bool{complete.response.Close, refused.response.Close}, "[false true]")
+	})
+}
+
 func TestARESTStreamThatIsNotJSONIsRefusedAndClosed(t *testing.T) {
 	inPod(t, func(p *pod) {
 		stream := p.game(rest).healthStream()

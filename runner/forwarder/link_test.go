@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -24,6 +25,11 @@ func forward(t *testing.T, handler http.HandlerFunc) (*forwarder, string) {
 	t.Cleanup(func() {
 		_ = listener.Close()
 		eventually(t, "all connections are forgotten", func() bool { return p.forwarder.has(0, 0) })
+		eventually(t, "the last ping has been sent", func() bool {
+			p.forwarder.Lock()
+			defer p.forwarder.Unlock()
+			return !p.pinger.isBusy
+		})
 	})
 	return p.forwarder, listener.Addr().String()
 }
@@ -195,13 +201,18 @@ func TestARequestIsDatedByItsArrivalAndNotByItsRead(t *testing.T) {
 
 func TestPipelinedCallsOfAGameThatHasExitedAreAllDelivered(t *testing.T) {
 	var delivered atomic.Int32
-	f, address := forward(t, func(http.ResponseWriter, *http.Request) { delivered.Add(1) })
+	f, address := forward(t, func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/ready" {
+			delivered.Add(1)
+		}
+	})
+	pings := strings.Repeat("POST /health HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", 2)
 	for attempt, isPaused := 0, true; isPaused && attempt < 20; attempt++ {
 		delivered.Store(0)
 		start := time.Now()
 		socket := connect(t, address)
 		eventually(t, "it is accepted", func() bool { return f.has(1, 0) })
-		_, _ = io.WriteString(socket, strings.Repeat(readyRequest, 5))
+		_, _ = io.WriteString(socket, pings+strings.Repeat(readyRequest, 5))
 		_ = socket.Close()
 		eventually(t, "it is closed", func() bool { return f.has(0, 0) })
 		// A call without a caller has little time, which an overloaded machine can miss.
@@ -210,6 +221,20 @@ func TestPipelinedCallsOfAGameThatHasExitedAreAllDelivered(t *testing.T) {
 	if count := delivered.Load(); count != 5 {
 		t.Errorf("%d of 5 calls were delivered", count)
 	}
+}
+
+func TestAConnectionToTheServerIsProbedSoThatAVanishedServerIsNoticed(t *testing.T) {
+	u := must(dial(t.Context(), serveSDK(t, "127.0.0.1:0", nil), false))
+	defer u.Close()
+	_ = must(u.Conn.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
+		const tcpUserTimeout = 18
+		isProbed := must(syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)) == 1
+		idleSeconds := must(syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE))
+		timeoutMs := must(syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout))
+		if !isProbed || idleSeconds >= 10 || timeoutMs < 5000 || timeoutMs > 15_000 {
+			t.Errorf("probed: %v, after %d s, with a timeout of %d ms", isProbed, idleSeconds, timeoutMs)
+		}
+	})
 }
 
 func TestOnlyTheValueOfAHostHeaderIsMasked(t *testing.T) {

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	// As in the program. The scripted server then also sees a connection's calls in a fixed order.
+	// As in the program.
 	runtime.GOMAXPROCS(1)
 	log.SetOutput(io.Discard)
 	os.Exit(m.Run())

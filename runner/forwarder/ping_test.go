@@ -74,9 +74,10 @@ func TestPingsSucceedInAnOutageUntilOneHasWaitedForThirtySeconds(t *testing.T) {
 		wait(2 * time.Second)
 		p.expect("pings", []*result{first, p.ping()}, "[unavailable unavailable]")
 		p.server.start("1")
-		for p.pingCount() == 0 {
+		for step := 0; step < 10 && p.pingCount() == 0; step++ {
 			wait(100 * time.Millisecond)
 		}
+		p.expect("pings that waited", p.pingCount(), 1)
 		p.expect("ping once the server is back", p.ping(), "ok")
 	})
 }

@@ -39,6 +39,8 @@ type pod struct {
 
 // inPod starts with an SDK server that serves run 1, and a game that has made a call in it. No goroutine may outlast the game.
 func inPod(t *testing.T, test func(*pod)) {
+	// Virtual time stands still while a loop spins.
+	defer time.AfterFunc(4*patience, func() { panic(t.Name() + " hangs") }).Stop()
 	synctest.Test(t, func(t *testing.T) {
 		p := &pod{T: t, server: &sdkServer{}, listeners: map[protocol]memoryListener{}}
 		dialContext = p.server.dial

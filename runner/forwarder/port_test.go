@@ -73,6 +73,17 @@ func TestAReadUsesNoConnectionOfAnEarlierRun(t *testing.T) {
 	})
 }
 
+func TestAWaitingReadUsesNoConnectionOfALaterRun(t *testing.T) {
+	inPod(t, func(p *pod) {
+		p.server.crash()
+		read := p.game(rest).call("GetGameServer")
+		p.server.start("2")
+		p.ping()
+		wait(time.Second)
+		p.expect("read", read, "unavailable")
+	})
+}
+
 func TestARunnersReportClosesTheSharedConnections(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.beManual()
@@ -101,6 +112,39 @@ func TestPollsDuringAnOutageLeaveRoomForWrites(t *testing.T) {
 		p.expect("older reads that failed", strings.Count(fmt.Sprint(reads[:90]), "unavailable"), 90)
 		p.expect("newest reads that succeeded", strings.Count(fmt.Sprint(reads[90:]), "ok"), 50)
 	})
+}
+
+func TestReadsThatHaveNotWaitedAreNotFailed(t *testing.T) {
+	inPod(t, func(p *pod) {
+		p.server.beManual()
+		var reads []*result
+		for range 52 {
+			reads = append(reads, p.game(rest).call("GetGameServer"))
+			wait(100 * time.Millisecond)
+		}
+		p.expect("open reads", strings.Count(fmt.Sprint(reads), "open"), 52)
+	})
+}
+
+func TestTheOldestOfTooManyReadsFailsInAnyKindOfOutage(t *testing.T) {
+	for _, isSilent := range []bool{false, true} {
+		inPod(t, func(p *pod) {
+			if p.server.update(func() { p.server.runTime = 10 * time.Second }); !isSilent {
+				p.server.crash()
+			}
+			g := p.game(rest)
+			oldest := g.call("GetGameServer")
+			if isSilent {
+				wait(time.Second)
+			}
+			for range 49 {
+				g.call("GetGameServer")
+			}
+			p.expect("oldest of 50", oldest, "open")
+			g.call("GetGameServer")
+			p.expect("oldest of 51", oldest, "unavailable")
+		})
+	}
 }
 
 func TestCallsWhoseCallersHaveLeftFreeTheirPlaces(t *testing.T) {
@@ -162,6 +206,20 @@ func TestASmallMessageAlwaysHasRoom(t *testing.T) {
 	if _, err := (&buffer{budget: &shared}).Write(make([]byte, 4097)); err == nil {
 		t.Error("4097 bytes were accepted")
 	}
+}
+
+func TestAGameWithManyConnectionsKeepsTheOneThatCarriesItsStreams(t *testing.T) {
+	inPod(t, func(p *pod) {
+		for range 20 {
+			p.socket("")
+		}
+		g := p.game(grpc)
+		g.healthStream()
+		for range 3 {
+			p.expect("call", g.call("SetLabel"), "ok")
+		}
+		p.expect("connections made", p.server.dialCount(), 1)
+	})
 }
 
 func TestAGameThatLeaksConnectionsHoldsFewToTheServer(t *testing.T) {

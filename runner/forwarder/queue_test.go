@@ -67,6 +67,31 @@ func TestAWriteThatIsRefusedLateKeepsItsPlace(t *testing.T) {
 	})
 }
 
+func TestAWriteThatIsConnectingLetsARefusedOneGoFirst(t *testing.T) {
+	inPod(t, func(p *pod) {
+		p.server.beManual()
+		p.game(rest).call("SetLabel")
+		p.server.update(func() { p.server.runTime, p.server.isManual = 100*time.Millisecond, false })
+		p.game(rest).call("Shutdown")
+		p.server.last().refuseAsStopping()
+		wait(time.Second)
+		p.expectCalls("SetLabel", "SetLabel", "Shutdown")
+	})
+}
+
+func TestAGRPCReadFollowsTheWritesOfItsConnection(t *testing.T) {
+	inPod(t, func(p *pod) {
+		g := p.game(grpc)
+		p.server.crash()
+		g.call("SetLabel")
+		wait(2 * time.Second)
+		p.server.start("1")
+		g.call("GetGameServer")
+		wait(time.Second)
+		p.expectCalls("SetLabel", "GetGameServer")
+	})
+}
+
 func TestAWaitingWriteFollowsTheLastOnesResponseOrAShortDelay(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.crash()
@@ -135,7 +160,9 @@ func TestReadsPingsStreamsAndReportsPassWaitingWrites(t *testing.T) {
 		g.call("WatchGameServer")
 		g.call("Report")
 		g.callWith("Health", "{}")
-		p.expectCalls("GetGameServer", "WatchGameServer", "Report", "")
+		p.socket("GET /watch/gameserver HTTP/1.1\r\nHost: a\r\nName: WebSocket\r\nUpgrade: websocket\r\n\r\n")
+		p.game(grpc).call("Ready")
+		p.expectCalls("GetGameServer", "WatchGameServer", "Report", "", "WebSocket", "Ready")
 	})
 }
 

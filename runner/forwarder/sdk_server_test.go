@@ -30,7 +30,31 @@ type sdkServer struct {
 	connections       map[net.Conn]bool
 }
 
-type runKey struct{}
+// A servedConnection belongs to one run. Its requests are recorded in the order in which they were sent.
+type servedConnection struct {
+	net.Conn
+	reader *orderedReader
+	run    string
+}
+
+func (c *servedConnection) Read(into []byte) (int, error) { return c.reader.Read(into) }
+
+type servedListener struct {
+	memoryListener
+	server *sdkServer
+}
+
+func (l servedListener) Accept() (net.Conn, error) {
+	connection, err := l.memoryListener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	l.server.Lock()
+	defer l.server.Unlock()
+	return &servedConnection{connection, newOrderedReader(connection), l.server.run}, nil
+}
+
+type connectionKey struct{}
 
 func (s *sdkServer) update(change func()) {
 	s.Lock()
@@ -44,10 +68,8 @@ func (s *sdkServer) start(run string) {
 	defer s.Unlock()
 	s.run, s.isManual, s.listener, s.connections = run, false, make(memoryListener), map[net.Conn]bool{}
 	s.http = newServer(s.handle)
-	s.http.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
-		s.Lock()
-		defer s.Unlock()
-		return context.WithValue(ctx, runKey{}, s.run)
+	s.http.ConnContext = func(ctx context.Context, connection net.Conn) context.Context {
+		return context.WithValue(ctx, connectionKey{}, connection)
 	}
 	s.http.ConnState = func(connection net.Conn, state http.ConnState) {
 		s.update(func() {
@@ -56,7 +78,7 @@ func (s *sdkServer) start(run string) {
 			}
 		})
 	}
-	go s.http.Serve(s.listener)
+	go s.http.Serve(servedListener{s.listener, s})
 }
 
 // startManual starts a server that leaves each response to the test.
@@ -119,13 +141,15 @@ func (s *sdkServer) openConnections() (count int) {
 }
 
 func (s *sdkServer) handle(w http.ResponseWriter, incoming *http.Request) {
-	r := &request{Request: incoming, w: w, run: incoming.Context().Value(runKey{}).(string), steps: make(chan func() bool)}
+	connection := incoming.Context().Value(connectionKey{}).(*servedConnection)
+	r := &request{Request: incoming, w: w, run: connection.run, steps: make(chan func() bool)}
 	s.Lock()
 	isManual, runTime := s.isManual, s.runTime
 	if r.URL.Path != "/stadion/run" {
 		s.requests = append(s.requests, r)
 	}
 	s.Unlock()
+	connection.reader.allowNext()
 	if r.URL.Path == "/stadion/run" {
 		time.Sleep(runTime)
 		if r.run != "" {

@@ -144,6 +144,7 @@ func TestAWatchStartsAgainIfAMessageHasNoRoom(t *testing.T) {
 		watch := g.call("WatchGameServer")
 		p.server.last().write("\x00\xff\xff\xff\xff")
 		wait(time.Second)
+		p.expect("the first attempt is open", p.server.received()[0].isOpen(), false)
 		p.server.last().write(g.message("Allocated"))
 		p.expect("messages", &watch.body, g.message("Allocated"))
 	})
