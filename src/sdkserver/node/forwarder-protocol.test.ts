@@ -39,7 +39,8 @@ test("both ports name the run, or none for a caller that is refused, and asking 
 
 test("a run's end closes its connections and forgets its streams, and its successor is named, also after a restart", async () => {
   const node = await TestNode.open();
-  await node.addGame("game", A, { spec: { reuse: { maxMatches: 5 } } });
+  await node.addGame("game", A, { spec: { reuse: { maxMatches: 5 }, health: { periodSeconds: 3600 } } });
+  await text(await node.grpc(A, "Health"));
   const report = async (query: string) => text(await node.send(A, `POST /stadion/runner?${query}`));
   const watch = await node.grpc(A, "WatchGameServer");
   await once(watch, "data");

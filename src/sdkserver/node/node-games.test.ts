@@ -1,5 +1,5 @@
 /**
- * What the node SDK server keeps on disk, and for how long.
+ * What the node SDK server keeps for a game, and when it checks its health, across restarts.
  *
  * @module-tag linux
  */
@@ -16,6 +16,12 @@ import { silentLogger } from "#runtime/logger.ts";
 import { TestNode } from "#tests/controller-harness/sdk-node.ts";
 
 const [A, B] = ["127.0.0.2", "127.0.0.3"];
+const WITH_HELPER = {
+  container: "game",
+  template: {
+    spec: { nodeName: "here", containers: ["game", "helper"].map((name) => ({ name, image: name, command: [name] })) },
+  },
+};
 const gamesIn = (node: TestNode) => join(node.stateDir, "games");
 const add = async (node: TestNode, countDiff: number, address = A) =>
   (await node.send(address, "PATCH /v1beta1/counters/kills", { countDiff })).statusCode;
@@ -143,6 +149,15 @@ test("health is not checked until the game's startup probe has passed", async ()
   }
 });
 
+test("a game with a liveness probe of its own need not ping", async () => {
+  const node = await TestNode.open();
+  const containers = [{ name: "game", image: "game", livenessProbe: { tcpSocket: { port: 7000 } } }];
+  await node.addGame("game", A, { health: true, spec: { template: { spec: { nodeName: "here", containers } } } });
+  await node.whoIs(A);
+  await node.clock.advance(60_000);
+  expect(await stateOf(node)).toBe("Scheduled");
+});
+
 test("the forwarder's first start suspends no health check", async () => {
   const node = await TestNode.open();
   await node.addGame("game", A, { health: true });
@@ -154,29 +169,48 @@ test("the forwarder's first start suspends no health check", async () => {
   expect(await stateOf(node)).toBe("Unhealthy");
 });
 
-test("a watch is expected again after a restart, unless the game has cancelled it or is not launched yet", async () => {
+test("a game is not checked while its forwarder is down soon after a restart", async () => {
   const node = await TestNode.open();
-  const games = { kept: A, cancelled: B, idle: "127.0.0.4" };
-  for (const [name, address] of Object.entries(games)) {
-    await node.addGame(name, address, name === "idle" ? { spec: { launch: { when: "Allocated" } } } : {});
-    const watch = await node.grpc(address, "WatchGameServer");
+  await node.addGame("game", A, { health: true });
+  await node.stop();
+  await node.start();
+  const status = { name: FORWARDER_NAME, image: "runner", imageID: "", ready: true, restartCount: 0 };
+  for (const state of [{ running: {} }, { terminated: { exitCode: 137 } }])
+    await node.publish("game", A, { initContainerStatuses: [{ ...status, state }] });
+  await node.clock.advance(240_000);
+  expect(await stateOf(node)).toBe("Scheduled");
+});
+
+test("with reuse, a restart resumes the checks of a silent game only if no other container may have lost its stream", async () => {
+  const node = await TestNode.open();
+  const reuse = { maxMatches: 5 };
+  await node.addGame("game", A, { health: true, spec: { reuse } });
+  await node.addGame("with-helper", B, { health: true, spec: { reuse, ...WITH_HELPER } });
+  await node.stop();
+  await node.start();
+  await node.clock.advance(240_000);
+  expect([await stateOf(node), await stateOf(node, "with-helper")]).toEqual(["Unhealthy", "Scheduled"]);
+});
+
+test("a watch is expected again after a restart, unless it was cancelled or no process can have one", async () => {
+  const node = await TestNode.open();
+  const launch = { when: "Allocated" };
+  const games = [
+    ["kept", "Ready", {}, "Lost"],
+    ["cancelled", "Ready", {}, "Open"],
+    ["idle", "Ready", { launch }, "Open"],
+    ["idle-with-helper", "Ready", { launch, ...WITH_HELPER }, "Lost"],
+    ["launched", "Allocated", { launch }, "Lost"],
+  ] as const;
+  for (const [at, [name, state, spec]] of games.entries()) {
+    await node.addGame(name, `127.0.0.${at + 2}`, { spec });
+    const watch = await node.grpc(`127.0.0.${at + 2}`, "WatchGameServer");
     await once(watch, "data");
     if (name === "cancelled") watch.destroy();
+    await node.client.patch(GAMESERVERS, "default", name, { type: "merge", patch: { status: { state } } });
   }
-  const watchFiles = () => readdirSync(gamesIn(node), { recursive: true }).filter((file) => file.includes("watch"));
-  await expect
-    .poll(
-      () =>
-        watchFiles()
-          .map((file) => `${file}`.split("_")[1])
-          .toSorted(),
-      { interval: 1 },
-    )
-    .toEqual(["idle", "kept"]);
-  await node.client.patch(GAMESERVERS, "default", "idle", { type: "merge", patch: { status: { state: "Ready" } } });
   await node.stop();
   await node.start();
   await node.clock.advance(21_000);
-  const states = Object.keys(games).map(async (name) => streamStateOf(await node.get(name)));
-  expect(await Promise.all(states)).toEqual(["Lost", "Open", "Open"]);
+  for (const [name, , , streams] of games) expect(streamStateOf(await node.get(name)), name).toBe(streams);
 });

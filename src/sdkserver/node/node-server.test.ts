@@ -196,6 +196,17 @@ describe("limits", () => {
     await expect.poll(() => node.whoIs(A)).toBe("noisy");
   });
 
+  test("a game that leaks connections loses idle ones before it reaches a low limit", async () => {
+    const node = await TestNode.open({ maxConnections: 4 });
+    await node.addGame("game", A);
+    await node.whoIs(A);
+    for (let leak = 0; leak < 4; leak++) {
+      await node.connect(A);
+      await node.clock.advance(600_000);
+    }
+    expect(await node.whoIs(A)).toBe("game");
+  });
+
   test("the 33rd watch is refused, until one ends", async () => {
     const node = await TestNode.open();
     await node.addGame("game", A);
@@ -367,6 +378,13 @@ describe("after SIGTERM", () => {
     await node.publish("game", A, { phase: "Failed", containerStatuses: [] });
     await node.during(stopped, 50);
     expect(await stateOf(node, "game")).toBe("Shutdown");
+  });
+
+  test("it stops when the last game's Pod is removed", async () => {
+    const { node, stopped } = await signalled();
+    await removePod(node, "game");
+    await node.during(stopped, 50);
+    await expect(node.connect(A)).rejects.toMatchObject({ code: "ECONNREFUSED" });
   });
 
   test("it stops although games run once it sees that its Pod is being deleted", async () => {

@@ -59,7 +59,7 @@ async function openPod() {
     const url = `http://127.0.0.1:${await port.promise}/v1beta1/counters/kills`;
     const add = async (countDiff: number) =>
       (await during(fetch(url, { method: "PATCH", body: JSON.stringify({ countDiff }) }), 0)).status;
-    return { add, stop };
+    return { add, stop, terminate: () => signal.abort() };
   }
 
   const kills = async () => (await api.client.get(GAMESERVERS, "default", "game")).status?.counters?.kills?.count;
@@ -92,6 +92,20 @@ test("a stop writes the calls that were waiting for the interval", async () => {
   expect(await kills()).toBe(1n);
   await sidecar.stop();
   expect(await kills()).toBe(11n);
+});
+
+test("a stopping sidecar refuses new calls with an error until its last write has succeeded", async () => {
+  const { faults, start, kills } = await openPod();
+  const sidecar = await start();
+  faults.writesFail = true;
+  await sidecar.add(10);
+  sidecar.terminate();
+  let acknowledged = 10n;
+  while ((await sidecar.add(1)) === 200) acknowledged++;
+  expect(await sidecar.add(1)).toBe(503);
+  faults.writesFail = false;
+  await sidecar.stop();
+  expect(await kills()).toBe(acknowledged);
 });
 
 test("a save replaces the file and does not write into it, so that a crash cannot leave half of one", async () => {
