@@ -364,19 +364,29 @@ func TestAWaitingWriteIsDeliveredIfAConnectionClosesJustBeforeItIsSent(t *testin
 }
 
 func TestAWriteMovesOnFromAConnectionThatTakesNoMoreCalls(t *testing.T) {
-	inPod(t, func(p *pod) {
-		g := p.game(grpc)
-		g.call("WatchGameServer")
-		p.server.last().write(g.message("Ready"))
-		stopping := p.server.http
-		defer stopping.Close()
-		go stopping.Shutdown(p.Context())
-		wait(time.Millisecond)
-		p.server.start("1")
-		call := g.call("Shutdown")
-		wait(time.Second)
-		p.expect("call", call, "ok")
-	})
+	for _, isOnItsWay := range []bool{false, true} {
+		inPod(t, func(p *pod) {
+			g := p.game(grpc)
+			g.call("WatchGameServer")
+			p.server.last().write(g.message("Ready"))
+			var call *result
+			if isOnItsWay {
+				p.server.update(func() { p.server.nextReadTime = time.Second })
+				call = g.call("Shutdown")
+			}
+			stopping := p.server.http
+			defer stopping.Close()
+			go stopping.Shutdown(p.Context())
+			wait(time.Millisecond)
+			p.server.start("1")
+			if !isOnItsWay {
+				call = g.call("Shutdown")
+			}
+			wait(2 * time.Second)
+			p.expect("call", call, "ok")
+			p.expectCalls("WatchGameServer", "Shutdown")
+		})
+	}
 }
 
 func TestTheFirstCallOfTheNextRunIsDeliveredAndCanBeRepeated(t *testing.T) {

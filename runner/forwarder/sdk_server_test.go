@@ -25,9 +25,11 @@ type sdkServer struct {
 	isManual bool
 	// How long it takes to connect, and then to be told the run.
 	dialTime, runTime time.Duration
-	requests          []*request
-	dials             int
-	connections       map[net.Conn]bool
+	// Delays one read.
+	nextReadTime time.Duration
+	requests     []*request
+	dials        int
+	connections  map[net.Conn]bool
 }
 
 // A servedConnection belongs to one run. Its requests are recorded in the order in which they were sent.
@@ -35,9 +37,16 @@ type servedConnection struct {
 	net.Conn
 	reader *orderedReader
 	run    string
+	server *sdkServer
 }
 
-func (c *servedConnection) Read(into []byte) (int, error) { return c.reader.Read(into) }
+func (c *servedConnection) Read(into []byte) (int, error) {
+	count, err := c.reader.Read(into)
+	var readTime time.Duration
+	c.server.update(func() { readTime, c.server.nextReadTime = c.server.nextReadTime, 0 })
+	time.Sleep(readTime)
+	return count, err
+}
 
 type servedListener struct {
 	memoryListener
@@ -51,7 +60,7 @@ func (l servedListener) Accept() (net.Conn, error) {
 	}
 	l.server.Lock()
 	defer l.server.Unlock()
-	return &servedConnection{connection, newOrderedReader(connection), l.server.run}, nil
+	return &servedConnection{connection, newOrderedReader(connection), l.server.run, l.server}, nil
 }
 
 type connectionKey struct{}
