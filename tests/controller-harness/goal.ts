@@ -24,11 +24,18 @@ export async function missingConvergence(world: World, name: string): Promise<st
       return `old set ${old.metadata.name} wants ${old.spec.replicas} and has ${states(of(old))}`;
     held += of(old).length;
   }
-  const wanted = Math.max(0, (fleet.spec.replicas ?? 0) - held);
+  const { replicas = 0 } = fleet.spec;
+  // If matches on a rejected build fill the fleet, new players still need one server.
+  const hasRejectedInUse = fleet.status?.rollout?.earlierRevisions?.some(
+    ({ outcome = "Stable", gameServerSet }) =>
+      outcome !== "Stable" &&
+      sets.some((old) => old !== set && old.metadata.name === gameServerSet && of(old).length > 0),
+  );
+  const wanted = Math.max(hasRejectedInUse && set.spec.replicas === 1 ? Math.min(1, replicas) : 0, replicas - held);
   const busy = count(of(set), "Allocated", "Reserved");
   const ready = count(of(set), "Ready");
   // When old matches fill the fleet, the set may keep asking for one server that is in use.
-  const isSized = [wanted, Math.max(wanted, Math.min(1, busy, fleet.spec.replicas ?? 0))].includes(set.spec.replicas);
+  const isSized = [wanted, Math.max(wanted, Math.min(1, busy, replicas))].includes(set.spec.replicas);
   if (!isSized || ready !== Math.max(0, wanted - busy) || ready + busy !== of(set).length)
     return `set ${set.metadata.name} should have ${wanted}, is asked for ${set.spec.replicas} and has ${states(of(set))}`;
 

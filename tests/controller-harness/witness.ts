@@ -198,7 +198,11 @@ export class Witness {
   /** With many ports and few nodes, no port needs to be assigned twice, and none may be bound twice on a node. */
   #checkPorts(): void {
     const given = new Map<number, string>();
-    for (const server of this.#servers.values())
+    // A server that was created just after its set's deletion holds no port, unless it gets a Pod.
+    const holders = this.#servers
+      .values()
+      .filter((each) => this.#sets.has(controllerOf(each)?.uid ?? "") || this.#podOf(each));
+    for (const server of holders)
       for (const { hostPort } of server.spec.ports ?? []) {
         if (hostPort === undefined) continue;
         const other = given.get(hostPort);
