@@ -14,6 +14,7 @@ import {
 } from "./pod-cluster/previous-releases.ts";
 import { missingRequirements } from "./pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "./pod-cluster/temporary.ts";
+import { installKernel } from "./pod-cluster/virtual-machine.ts";
 import { installRegistryTools } from "./registry/tools.ts";
 
 const smoke = process.argv.includes("--smoke");
@@ -65,6 +66,7 @@ async function main(): Promise<boolean> {
   }
   if (!smoke && selectsPodTests("restore.full.test.ts")) installEtcd("etcdutl");
   if (!smoke && selectsPodTests("{registry,own-game}.full.test.ts")) await installRegistryTools();
+  if (!smoke && selectsPodTests("cgroup-v2.full.test.ts")) installKernel();
   process.env[EARLIER_RESULTS] = JSON.stringify(runVitest(vitestArgs("--project=!pods", "--passWithNoTests")));
   // A process cannot change its own network namespace from Node, so this script runs itself again inside.
   return (await withTemporaryCluster((sandbox) => runAttached(sandbox, process.argv))) === 0;

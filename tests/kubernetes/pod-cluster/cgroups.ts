@@ -24,6 +24,9 @@ function delegateControllers(parent: string): void {
     writeFileSync(join(CGROUPS, parent, "cgroup.subtree_control"), `+${controller}`);
 }
 
+/** A process gets the cgroup's share of the CPU when its ID is written to this file. */
+export const cpuProcessList = (name: string): string => join(CGROUPS, isV2() ? "" : "cpu", name, "cgroup.procs");
+
 /** Throws while the cgroup or one below it still has a process. */
 export function removeCgroup(name: string): void {
   for (const hierarchy of hierarchies()) removeTree(join(hierarchy, name));

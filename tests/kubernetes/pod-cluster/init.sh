@@ -31,7 +31,7 @@ done
 ip link set lo up
 echo 1 >/proc/sys/net/ipv4/ip_forward
 if [ "$1" = sandbox ]; then
-  # kubelet refuses a loopback address. The bridge has no ports, so no traffic leaves the sandbox.
+  # kubelet refuses a loopback address. The bridge has no port to the outside, so no traffic leaves the sandbox.
   ip link add node0 type bridge
   ip address add "$3/24" dev node0
   ip link set node0 up

@@ -5,6 +5,7 @@
  *                           It first waits until the SDK shows the match, which a real match would outlast.
  *   READY                   The same, but it calls Ready() again.
  *   LABEL check VALUE       The same, after it has set that label.
+ *   LEAK, LEAK_IN_CHILD     "ACK: " and the command. It, or a child process, then takes memory until it is killed.
  *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
  *
  * With the variable NO_SDK, it calls neither Ready() nor Health(), and with NO_PINGS only Ready().
@@ -48,6 +49,10 @@ static void *report_health(void *unused) {
   return unused;
 }
 
+static void leak(void) {
+  for (;;) *(volatile char *)malloc(4096) = 1;
+}
+
 static void stop(int signal) { _exit(signal != SIGTERM); }
 
 int main(int count, char **arguments) {
@@ -75,13 +80,16 @@ int main(int count, char **arguments) {
     int is_label = sscanf(command, "LABEL check %63s", value) == 1;
     int shuts_down = !strcmp(command, "SHUTDOWN"), exits = !strcmp(command, "EXIT"), crashes = !strcmp(command, "CRASH");
     int returns = !strcmp(command, "READY");
+    int leaks = !strcmp(command, "LEAK"), child_leaks = !strcmp(command, "LEAK_IN_CHILD");
     if (is_label) {
       snprintf(text, sizeof text, "{\"key\":\"check\",\"value\":\"%s\"}", value);
       call("PUT /metadata/label", text);
     }
-    if (is_label || returns || shuts_down || exits || crashes) snprintf(text, sizeof text, "ACK: %s", command);
+    if (is_label || returns || shuts_down || exits || crashes || leaks || child_leaks)
+      snprintf(text, sizeof text, "ACK: %s", command);
     else snprintf(text, sizeof text, "{\"user\":%d,\"pid\":%d,\"isFirst\":%s}", getuid(), getpid(), is_first ? "true" : "false");
     sendto(game, text, strlen(text), 0, (struct sockaddr *)&sender, length);
+    if (leaks || (child_leaks && fork() == 0)) leak();
     while ((returns || shuts_down || exits) && !call("GET /gameserver", "")) usleep(20000);
     if (exits || crashes) return crashes;
     if (shuts_down) call("POST /shutdown", "{}");

@@ -20,7 +20,7 @@ const DEBIAN = [
   ...["libc6", "libstdc++6", "libgcc-s1", "libatomic1"].map((library) => `${library}-arm64-cross`),
 ];
 
-const folderFor = (name: string, input: unknown): string =>
+export const folderFor = (name: string, input: unknown): string =>
   join(CACHE, `${name}-${hash("sha256", JSON.stringify(input)).slice(0, 8)}`);
 
 export const FOLDERS = {
@@ -57,7 +57,7 @@ export async function installRegistryTools(): Promise<void> {
 }
 
 /** The folder gets its name last, so it marks a complete installation. */
-function fill(folder: string, install: (run: (...command: string[]) => void, folder: string) => void): void {
+export function fill(folder: string, install: (run: (...command: string[]) => void, folder: string) => void): void {
   if (existsSync(folder)) return;
   console.error(`Installing ${folder}`);
   const cwd = `${folder}.partial`;
