@@ -1,4 +1,5 @@
 import { chmodSync, chownSync, existsSync, lstatSync, readdirSync, rmSync, statSync, utimesSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import { basename, join, relative } from "node:path";
 import { describe, expect, test } from "vitest";
 import { pruneSnapshots } from "./prune.ts";
@@ -119,7 +120,9 @@ describe("keeping a snapshot", () => {
     const { dataDir, scan } = setUp({ "build/game": "game", "build/maps/one": "one", "build/saves": "-> ../missing" });
     const { snapshot, keep } = await scan();
     const flushed: string[] = [];
-    onFlush((path) => {
+    onFlush(async (path) => {
+      // This flush takes longer than all the later steps.
+      if (basename(path) === "one") for (let count = 0; count < 30; count++) await stat(dataDir);
       const name = relative(dataDir, path).replace(/.*partial-[^/]*/, "new");
       flushed.push(hasSnapshot(dataDir, snapshot) ? `then ${name}` : name);
     });

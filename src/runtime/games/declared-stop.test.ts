@@ -467,6 +467,26 @@ describe("the target Game", () => {
       });
     });
 
+    test("nor is one that a helper has started during the save", async () => {
+      const { machine, stop } = await startContainer("./helper &\nexec ./game");
+      machine.clock.after(1000, () => Object.assign(machine.find("helper").fork(["dump"]), { env: {} }));
+      expect(await stop({ target: "Game" })).toEqual({
+        "0": "TERM game",
+        "2": "saved",
+        "3": "TERM helper, TERM dump, done",
+      });
+    });
+
+    test("one of another user is reported once", async () => {
+      const { machine, stop } = await startContainer("./helper &\nexec ./game");
+      machine.find("helper").isForeign = true;
+      expect(await stop({ target: "Game" })).toEqual({
+        "0": "TERM game",
+        "2": "saved",
+        "3": "log: cannot send SIGTERM to helper",
+      });
+    });
+
     test("a paused one is resumed", async () => {
       const { machine, stop } = await startContainer("python --forwards -- ./helper &\nexec ./game");
       machine.find("helper").signal("SIGSTOP");

@@ -215,6 +215,13 @@ describe("a script with a trap", () => {
     });
   });
 
+  test("is not forgotten when it has lost its parent and the run's variable", async () => {
+    const trapping = "trap 'kill $g; wait $g; read key; echo backup' TERM\n./game & g=$!\nwait";
+    const { machine, stop } = await startContainer("./trapping", { trapping });
+    machine.find("trapping").env = {};
+    expect(await stop()).toEqual({ "0": "TERM start, TERM trapping", "2": "saved", "3": "Enter, backup, done" });
+  });
+
   test("gets an empty line if it waits for a key", async () => {
     expect(await stop("./helper &\ntrap 'kill $g; wait $g; read key; echo backup' TERM\n./game & g=$!\nwait")).toEqual({
       "0": "TERM start",
@@ -474,6 +481,12 @@ describe("helpers and leftovers", () => {
       "3": "TERM subshell",
       "6": "KILL subshell, TERM sleep, done",
     });
+  });
+
+  test("no kill is left pending once the leftovers have exited", async () => {
+    const { machine, stop } = await startContainer("./helper &\nexec ./game");
+    await stop();
+    expect(machine.clock.pending).toBe(0);
   });
 
   test("it gets more if the command was ended by the stop", async () => {

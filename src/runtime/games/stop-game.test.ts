@@ -68,6 +68,35 @@ describe("a supervisor that restarts during a stop", () => {
     });
   });
 
+  test.for([1, 2, 3, 4, 5])("loses no save and no backup if it dies right after note %i", async (last) => {
+    const { stop } = await startContainer("trap 'echo backup; exit' TERM\n./game");
+    const asked = new Set<string>();
+    const add = (entry: string) => {
+      if (asked.add(entry).size === last) throw new Error("died");
+    };
+    const request = { target: "Game", signal: "SIGINT" } as const;
+    const timelines = [await stop(request, { asked: { has: (entry) => asked.has(entry), add } })];
+    timelines.push(await stop(request, { asked }));
+    const events = timelines.flatMap((timeline) => Object.values(timeline).flatMap((text) => text.split(", ")));
+    expect(events.filter((event) => /game|saved|backup|done/.test(event))).toEqual([
+      "INT game",
+      "saved",
+      "backup",
+      "done",
+    ]);
+    expect(events).toContain("failed: died");
+  });
+
+  test("writes a stop command that its predecessor could not write", async () => {
+    const { stop } = await startContainer("exec ./game --console");
+    const asked = new Set<string>();
+    const write = () => {
+      throw new Error("EAGAIN");
+    };
+    expect(await stop({ command: ["quit"] }, { asked, write })).toEqual({ "0": "failed: EAGAIN" });
+    expect(await stop({ command: ["quit"] }, { asked })).toEqual({ "0": "input: quit", "2": "saved, done" });
+  });
+
   test("does not take a backup for the game", async () => {
     const script = "./helper &\ntrap './upload 3.5; exit' TERM\n./game";
     expect(await stopTwice(script, { target: "Game" }, 3)).toEqual({
@@ -130,6 +159,27 @@ describe("the game's output", () => {
       "2": "saved, log: Saved, log: Saved, TERM start, CONT start, done",
     });
     expect([...machine.supervisor.files.keys()]).toEqual([0, 1, 2]);
+  });
+
+  test("includes a last line that is written just after a read", async () => {
+    const { machine, stop } = await startContainer("./game --save=20 | tee log");
+    const [game, tee] = [machine.find("game"), machine.find("tee")];
+    machine.clock.after(500, () => tee.exit(1));
+    const read = fs.readSync as (...args: unknown[]) => number;
+    const readSync = (...args: unknown[]) => {
+      try {
+        return read(...args);
+      } finally {
+        if (tee.exitCode !== undefined && game.exitCode === undefined) {
+          game.print("Crashed");
+          game.exit(1);
+        }
+      }
+    };
+    onTestFinished(replaceMembers(fs, { readSync }));
+    expect(await stop({ target: "Game" })).toEqual({
+      "0": "STOP start, TERM game, log: Crashed, TERM start, CONT start, done",
+    });
   });
 
   test("is left to a reader that still runs", async () => {
