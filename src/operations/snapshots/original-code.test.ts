@@ -85,7 +85,8 @@ test.runIf(process.platform === "linux" && onPath("cc"))("a program's library pa
 test("scripts are followed through other scripts, but not through data or other languages", async () => {
   const { warnings } = build({
     start: "#!/bin/sh\n. ./game.env\n./start; ./bin/serve.js notes.txt binary\n",
-    "game.env": "sh scripts/last.sh",
+    "game.env": "./run.x86_64",
+    "run.x86_64": "#!/bin/bash\n  # cd @\nsh scripts/last.sh $#",
     "scripts/last.sh": "cd @",
     "my-scripts/last.sh": "cd @",
     "bin/serve.js": '#!/usr/bin/env node\nconsole.log("@")',

@@ -29,6 +29,7 @@ test("an absolute path into the build is found after any separator, and before o
   words.push(
     ...[...` :,;"'`].map((separator) => `~/build${separator}a`),
     "-Dx~/build",
+    "cd ~/build; ./game",
     "~/my build/world",
     "/a:~/build",
   );
