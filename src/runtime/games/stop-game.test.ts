@@ -196,8 +196,10 @@ describe("the game's output", () => {
 
   test("need not be held for the stop to go on", async () => {
     const { machine, stop } = await startContainer("./game | tee log");
-    const openSync = () => {
-      throw new Error("EACCES");
+    const open = fs.openSync;
+    const openSync: typeof open = (path, ...rest) => {
+      if (`${path}`.startsWith("/proc/")) throw new Error("EACCES");
+      return open(path, ...rest);
     };
     onTestFinished(replaceMembers(fs, { openSync }));
     expect(await stop()).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
