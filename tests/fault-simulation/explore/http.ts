@@ -61,7 +61,7 @@ class Exchange extends EventEmitter {
   }
 
   end(body = ""): void {
-    if (this.#url.pathname === ALLOCATION_PATH)
+    if (body && this.#url.pathname === ALLOCATION_PATH)
       callRoutes.getStore()?.add(`${this.#region} ${JSON.parse(body).idempotencyKey}`);
     const socket = new EventEmitter();
     this.emit("socket", socket);
