@@ -9,9 +9,10 @@ test("a copy does not take the room that a running copy still needs, and gets it
   const [build, entries] = [join(root, "build"), await listTree(join(root, "build"))];
   const copy = (name: string) => copyTree(build, entries, join(root, name));
   const [started, mayFinish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let copies = 0;
   intercept("copyFile", async (_, proceed) => {
     started.resolve();
-    await mayFinish.promise;
+    if (++copies === 1) await mayFinish.promise;
     return proceed();
   });
   limitRoom(() => 150);
