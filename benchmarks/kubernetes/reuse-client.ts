@@ -108,18 +108,28 @@ function measure(name: string, matches: number, ending: Ending, maxMatches?: num
 async function turnover(): Promise<Figure[]> {
   const withoutReuse = async (system: string) => ({
     replaced: await measure(`${system}-replaced`, 3 * TURNOVER_SERVERS, "SHUTDOWN"),
-    "ready-again": await measure(`${system}-ready-again`, 50 * TURNOVER_SERVERS, "READY"),
+    "ready-again": await measure(`${system}-ready-again`, 30 * TURNOVER_SERVERS, "READY"),
   });
   const own = await withoutReuse("stadion");
   const { replaced } = own;
   const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, "SHUTDOWN", MAX_MATCHES);
-  if (realAgonesVersion()) await installSystem(cluster, "agones-tuned");
-  const agones = realAgonesVersion() ? await withoutReuse("agones") : undefined;
+  const compared: Figure[] = [];
+  for (const suffix of realAgonesVersion() ? ["", "-tuned"] : [""]) {
+    const system = `agones${suffix}`;
+    const agones = realAgonesVersion()
+      ? await installSystem(cluster, system).then(() => withoutReuse(system))
+      : undefined;
+    for (const way of ["replaced", "ready-again"] as const)
+      for (const [name, field] of [
+        ["time", "ms"],
+        ["cpu", "cpuMs"],
+      ] as const) {
+        const [value, against] = [own[way][field], agones?.[way][field] ?? 0];
+        compared.push({ name: `${way}-match-${name}${suffix}`, value, unit: "ms", against, target: null });
+      }
+  }
   return [
-    ...(["replaced", "ready-again"] as const).flatMap((way): Figure[] => [
-      { name: `${way}-match-time`, value: own[way].ms, unit: "ms", against: agones?.[way].ms ?? 0, target: null },
-      { name: `${way}-match-cpu`, value: own[way].cpuMs, unit: "ms", against: agones?.[way].cpuMs ?? 0, target: null },
-    ]),
+    ...compared,
     { name: "reuse-match-time", value: reused.ms, unit: "ms", against: replaced.ms, target: 0.1 },
     { name: "reuse-match-cpu", value: reused.cpuMs, unit: "ms", against: replaced.cpuMs, target: 0.1 },
     { name: "reuse-match-requests", value: reused.requests, unit: "requests", against: 5, target: 1 },

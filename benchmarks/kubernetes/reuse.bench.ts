@@ -6,7 +6,7 @@
  *   a second, and `reuse-match-cpu` covers every process of the cluster. `reuse-match-requests` counts all API requests but watches and
  *   leases, against a limit of five. All three include the servers' replacement. `replaced-match-time` and `replaced-match-cpu` are
  *   for the fleet without `reuse`, and `ready-again-match-time` and `ready-again-match-cpu` for a game that calls `Ready()` again.
- *   The baseline of those four is the real Agones with short allocation batches, if it is available (`agones-release.ts`).
+ *   The baseline of those four is the real Agones, if it is available (`agones-release.ts`). With the suffix `-tuned`, it has short allocation batches.
  * - `growth`: one server hosts 1,000 matches. `reuse-match-writes` counts the writes to it, against a limit of four. The runner's and the
  *   sidecar's anonymous memory at the end is compared with that after 300 matches, and `reuse-runner-resident` with a limit of 4 MB.
  * - `autoscaler`: `reuse-new-pods` against the matches, under a Buffer autoscaler with its defaults and steady demand.

@@ -176,7 +176,7 @@ test.each([
   ["", "Game", false],
   [" --ready-on-port", "Game", false],
   [" --ready-on-log=up", "Command", true],
-])("--stop-target Game%s gives the fleet the target %s", async (flags, target, isWrapped) => {
+])("--stop-target Game%s gives the fleet the target %s", { tags: "linux" }, async (flags, target, isWrapped) => {
   const { run } = await inGameFolder();
   writeFileSync("fleet.yaml", (await run(`init --image a:1 -f - --stop-target Game${flags} -- ./game`)).out);
   const [fleet] = await readManifests("fleet.yaml");

@@ -1,3 +1,4 @@
+/** @module-tag linux */
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
