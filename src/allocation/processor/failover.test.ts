@@ -378,6 +378,14 @@ describe("a leader that dies", () => {
     expect(second.waitUntil.at - first.waitUntil.at).toSatisfy((ms: number) => ms >= 0 && ms < 1000);
   });
 
+  test("leaves a repeated request every namespace, if its caller has no limit", async () => {
+    const { leader, standby, send, wait } = await open();
+    await send(KEYED);
+    leader.link.cut();
+    await wait(500);
+    expect([...leader.calls, ...standby.calls].map(({ caller }) => caller.namespaces)).toEqual([undefined, undefined]);
+  });
+
   test("does not have a request repeated whose caller has left", async () => {
     const { leader, standby, send, wait } = await open();
     const [before, after] = [new AbortController(), new AbortController()];

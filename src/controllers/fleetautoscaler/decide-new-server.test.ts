@@ -9,19 +9,20 @@ import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
 
 const ready = (...capacities: number[]) => capacities.map((capacity): Filled => [0, capacity]);
 
-test.each<[string, Filled[], bigint]>([
+test.each<[string, Filled[], bigint, bigint?]>([
   ["the template's without servers", [], 100n],
   ["that of the Ready servers", [...ready(4, 4), [0, 100, "Scheduled"]], 4n],
   ["not what an allocation has set", [[0, 4, "Allocated"]], 100n],
   ["the template's if Ready servers have none", ready(0, 0), 100n],
   ["the template's if most Ready servers have none", ready(0, 0, 4), 100n],
   ["not changed by one closed server", ready(0, 4, 4), 4n],
-  ["not changed by one server that has yet to set it", ready(4, 4, 100), 4n],
-  ["only a little lower for one small server", ready(1, 40, 40, 40), 30n],
-])("a new server's capacity is %s", (_, servers, capacity) => {
-  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toMatchObject({
+  ["not changed by one server that has yet to set it", ready(4, 4, 100), 4n, 100n],
+  ["only a little lower for one small server", ready(1, 40, 40, 40), 30n, 40n],
+])("a new server's capacity is %s", (_, servers, capacity, largest = capacity) => {
+  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toEqual({
     count: 0n,
     capacity,
+    largest,
   });
 });
 

@@ -38,6 +38,7 @@ test("a write seals only the counts up to its own serial", () => {
   pending.seal(1);
   expect(pending.hasSealed).toBe(false);
   pending.seal(2);
+  expect(pending.hasSealed).toBe(true);
   pending.put(pending.merged(add(3, 10n)));
   pending.forget(2);
   expect(pending.all).toEqual([add(3, 10n)]);
