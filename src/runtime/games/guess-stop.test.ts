@@ -350,7 +350,7 @@ describe("other launchers", () => {
     expect(await stop("exec su -- ./game")).toEqual({ "0": "TERM game", "2": "saved, done" });
   });
 
-  test("tini is passed over", async () => {
+  test("tini is skipped", async () => {
     expect(await stop("exec tini -- ./trapping", {}, { trapping: forwards("./game") })).toEqual({
       "0": "TERM trapping",
       "2": "saved, done",

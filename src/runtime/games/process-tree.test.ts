@@ -161,7 +161,7 @@ test("without /proc, ps and pgrep show the processes, and handlers are guessed",
   };
   onTestFinished(replaceMembers(childProcess, { spawnSync }));
   pretendPlatform("darwin");
-  // The query loads the module anew, for that platform.
+  // The query loads the module again, for that platform.
   const portable = await import(`./process-tree.ts?${process.platform}`);
   const all: Member[] = await portable.membersOf({ ...tree, others: async () => [command.pid - 1] });
   expect(all.map(({ name, parent, catches }) => [name, parent === command.pid, catches("SIGTERM")])).toEqual([
