@@ -7,7 +7,7 @@ metadata:
   name: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 value: 1000000
@@ -21,7 +21,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -41,7 +41,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -61,7 +61,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 ---
@@ -73,7 +73,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 ---
@@ -85,7 +85,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 ---
@@ -97,7 +97,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -114,11 +114,11 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 data:
-  image: "localhost/stadion-simple-game-server:0.7.0"
+  image: "localhost/stadion-simple-game-server:0.8.0"
 ---
 # Source: stadion/templates/restore-marker.yaml
 apiVersion: v1
@@ -138,7 +138,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -155,7 +155,7 @@ metadata:
   name: "agones-controller"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -185,7 +185,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -206,7 +206,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -225,7 +225,7 @@ metadata:
   name: "agones-controller-access"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -244,7 +244,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -264,7 +264,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -283,7 +283,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -298,7 +298,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -312,7 +312,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -326,7 +326,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -340,7 +340,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -354,7 +354,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -368,7 +368,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -388,7 +388,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -408,7 +408,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -428,7 +428,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -448,7 +448,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -468,7 +468,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -488,7 +488,7 @@ metadata:
   namespace: "kube-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -508,7 +508,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -528,7 +528,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -548,7 +548,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -568,7 +568,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: allocator
     heritage: Helm
     release: agones-manual
@@ -591,7 +591,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -613,7 +613,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -634,7 +634,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -655,7 +655,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -674,7 +674,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -697,7 +697,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -720,7 +720,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -776,7 +776,7 @@ spec:
               multicluster.agones.dev/role: allocator
       containers:
         - name: agones-allocator
-          image: "localhost/stadion-allocator:0.7.0"
+          image: "localhost/stadion-allocator:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -868,7 +868,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -925,7 +925,7 @@ spec:
               agones.dev/role: controller
       containers:
         - name: agones-controller
-          image: "localhost/stadion-controller:0.7.0"
+          image: "localhost/stadion-controller:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -984,7 +984,7 @@ spec:
             - name: PROMETHEUS_EXPORTER
               value: "true"
             - name: RUNNER_IMAGE
-              value: "localhost/stadion-runner:0.7.0"
+              value: "localhost/stadion-runner:0.8.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT
@@ -992,7 +992,7 @@ spec:
             - name: SIDECAR_CPU_REQUEST
               value: "30m"
             - name: SIDECAR_IMAGE
-              value: "localhost/stadion-sdk:0.7.0"
+              value: "localhost/stadion-sdk:0.8.0"
             - name: SIDECAR_MEMORY_LIMIT
               value: "0"
             - name: SIDECAR_MEMORY_REQUEST
@@ -1027,7 +1027,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -1082,7 +1082,7 @@ spec:
               agones.dev/role: extensions
       containers:
         - name: agones-extensions
-          image: "localhost/stadion-extensions:0.7.0"
+          image: "localhost/stadion-extensions:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1172,7 +1172,7 @@ metadata:
   labels:
     agones.dev/role: ping
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -1223,7 +1223,7 @@ spec:
               agones.dev/role: ping
       containers:
         - name: agones-ping
-          image: "localhost/stadion-ping:0.7.0"
+          image: "localhost/stadion-ping:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1271,11 +1271,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-bcfc7af2"
+  name: "stadion-certificates-ec82a70a"
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     component: certificates
     heritage: Helm
     release: agones-manual
@@ -1296,7 +1296,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: certificates
-          image: "localhost/stadion-hooks:0.7.0"
+          image: "localhost/stadion-hooks:0.8.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1325,7 +1325,7 @@ metadata:
   name: "v1.allocation.agones.dev"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1342,7 +1342,7 @@ metadata:
   name: "agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1424,7 +1424,7 @@ metadata:
   name: "zzz-agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1459,7 +1459,7 @@ metadata:
   name: "agones-managed-fields-webhook"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1498,7 +1498,7 @@ metadata:
   name: "agones-validation-webhook"
   labels:
     app: agones
-    chart: stadion-0.7.0
+    chart: stadion-0.8.0
     heritage: Helm
     release: agones-manual
 webhooks:
