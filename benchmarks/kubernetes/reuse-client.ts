@@ -28,6 +28,9 @@ const SETTLE_MS = 3000;
 
 /** The game's command to call `Shutdown()`, or to keep its process and call `Ready()` again. */
 type Ending = "SHUTDOWN" | "READY";
+/** Of one match. */
+type Cost = Readonly<Record<"ms" | "cpuMs" | "requests", number>>;
+type CostsWithoutReuse = Readonly<Record<"replaced" | "ready-again", Cost>>;
 
 const cluster = await PodCluster.connect();
 const allocate = apiAllocator(cluster);
@@ -91,8 +94,7 @@ async function withFleet<T>(name: string, replicas: number, maxMatches: number |
   return result;
 }
 
-/** The cost of one match. */
-function measure(name: string, matches: number, ending: Ending, maxMatches?: number) {
+function measure(name: string, matches: number, ending: Ending, maxMatches?: number): Promise<Cost> {
   return withFleet(name, TURNOVER_SERVERS, maxMatches, async () => {
     const [before, cpuBefore, started] = [await requests(), clusterCpuMs(), performance.now()];
     await play(name, matches, ending);
@@ -105,29 +107,34 @@ function measure(name: string, matches: number, ending: Ending, maxMatches?: num
   });
 }
 
-async function turnover(): Promise<Figure[]> {
-  const withoutReuse = async (system: string) => ({
+async function withoutReuse(system: string): Promise<CostsWithoutReuse> {
+  return {
     replaced: await measure(`${system}-replaced`, 3 * TURNOVER_SERVERS, "SHUTDOWN"),
     "ready-again": await measure(`${system}-ready-again`, 30 * TURNOVER_SERVERS, "READY"),
+  };
+}
+
+const compare = (own: CostsWithoutReuse, agones?: CostsWithoutReuse, suffix = ""): Figure[] =>
+  (["replaced", "ready-again"] as const).flatMap((way) => {
+    const figure = (name: string, field: keyof Cost): Figure => ({
+      name: `${way}-match-${name}${suffix}`,
+      value: own[way][field],
+      unit: "ms",
+      against: agones?.[way][field] ?? 0,
+      target: null,
+    });
+    return [figure("time", "ms"), figure("cpu", "cpuMs")];
   });
+
+async function turnover(): Promise<Figure[]> {
   const own = await withoutReuse("stadion");
   const { replaced } = own;
   const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, "SHUTDOWN", MAX_MATCHES);
-  const compared: Figure[] = [];
-  for (const suffix of realAgonesVersion() ? ["", "-tuned"] : [""]) {
-    const system = `agones${suffix}`;
-    const agones = realAgonesVersion()
-      ? await installSystem(cluster, system).then(() => withoutReuse(system))
-      : undefined;
-    for (const way of ["replaced", "ready-again"] as const)
-      for (const [name, field] of [
-        ["time", "ms"],
-        ["cpu", "cpuMs"],
-      ] as const) {
-        const [value, against] = [own[way][field], agones?.[way][field] ?? 0];
-        compared.push({ name: `${way}-match-${name}${suffix}`, value, unit: "ms", against, target: null });
-      }
-  }
+  const compareWith = async (suffix: string): Promise<Figure[]> => {
+    await installSystem(cluster, `agones${suffix}`);
+    return compare(own, await withoutReuse(`agones${suffix}`), suffix);
+  };
+  const compared = realAgonesVersion() ? [...(await compareWith("")), ...(await compareWith("-tuned"))] : compare(own);
   return [
     ...compared,
     { name: "reuse-match-time", value: reused.ms, unit: "ms", against: replaced.ms, target: 0.1 },
