@@ -14,7 +14,7 @@ export interface Comparison {
 }
 
 const BENCHMARKS = join(import.meta.dirname, "..");
-const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(101 + index));
+const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(2701 + index));
 
 /** The ratio by which the same measurement can differ between runs on one machine. */
 const DRIFT = 1.3;
@@ -27,6 +27,9 @@ export const savedComparisons = (): readonly Comparison[] => allComparisons().fi
 
 const allComparisons = (): readonly Comparison[] => [
   lostMatches(),
+  savedFigure("Refused, of 1,500 joins to shared servers", "pod-burst", "pod-increments-refused"),
+  savedFigure("Time for each successful join", "pod-burst", "pod-increment"),
+  savedFigure("API server: CPU time for a match", "pod-burst", "pod-match-api-server-cpu"),
   savedFigure("Time for one allocation", "pod-burst", "pod-allocation-alone"),
   savedFigure("Time for each allocation in a burst", "pod-burst", "pod-allocation-burst"),
   savedFigure("CPU time to replace a server", "reuse", "replaced-match-cpu"),
