@@ -1,7 +1,16 @@
 /** Build folders outside the checkout. They are kept between runs, so that builds are incremental. */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -20,6 +29,7 @@ const PATH = [join(CACHE, "pinned", "bin"), process.env.PATH].join(delimiter);
 const NOT_COPIED = new Set(["node_modules", "dist", "target", "__pycache__", ".venv"]);
 
 const digest = (data: string | Buffer): string => createHash("sha256").update(data).digest("hex").slice(0, 12);
+const pythonIn = (environment: string): string => join(environment, "bin", "python");
 
 export class Workspace {
   readonly #folder: string;
@@ -53,18 +63,25 @@ export class Workspace {
     }
   }
 
-  /** Installs a requirements file of the checkout in a virtual environment, and returns its interpreter. */
+  /**
+   * Installs a requirements file of the checkout in a virtual environment, and returns its interpreter.
+   * Other processes can do the same at once, so each installs in a folder of its own. The first to finish links its folder.
+   */
   async python(requirements: string): Promise<string> {
     const source = join(ROOT, requirements);
-    const folder = join(CACHE, "conformance", `python-${digest(readFileSync(source))}`);
-    const python = join(folder, "bin", "python");
-    const installed = join(folder, "installed.txt");
-    if (!existsSync(installed)) {
-      await this.run(["python3", "-m", "venv", "--clear", folder]);
-      await this.run([python, "-m", "pip", "install", "--no-compile", "--requirement", source]);
-      copyFileSync(source, installed);
+    const link = join(CACHE, "conformance", `venv-${digest(readFileSync(source))}`);
+    if (!existsSync(link)) {
+      const folder = mkdtempSync(`${link}-`);
+      try {
+        await this.run(["python3", "-m", "venv", folder]);
+        await this.run([pythonIn(folder), "-m", "pip", "install", "--no-compile", "--requirement", source]);
+        symlinkSync(folder, link);
+      } catch (error) {
+        rmSync(folder, { recursive: true });
+        if (!existsSync(link)) throw error;
+      }
     }
-    return python;
+    return pythonIn(link);
   }
 }
 
