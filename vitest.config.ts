@@ -13,6 +13,13 @@ export const nativeModules = {
   env: { NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/compile` },
 };
 
+/** `.ci/run` without arguments is a smoke run. See tests/README.md. */
+export const fullTag = {
+  name: "full",
+  description: "Skipped in a smoke run.",
+  ...(process.env.STADION_SMOKE && { skip: true }),
+};
+
 /** Unit and property tests sit beside the source; whole-system tests live in `tests/` and start real processes. */
 export default defineConfig({
   test: {
@@ -21,6 +28,7 @@ export default defineConfig({
     tags: [
       { name: "slow", description: "Left out of a plain `npm test`. See tests/README.md.", timeout: 120_000 },
       { name: "linux", description: "Skipped on other systems.", ...(!IS_LINUX && { skip: true }) },
+      fullTag,
     ],
     slowTestThreshold: 5_000,
     projects: [

@@ -30,6 +30,11 @@ export const MODES: Readonly<Record<string, Mode>> = {
   sidecar,
 };
 
+/** A smoke run tests each scenario of a client in one mode. Consecutive values of `turn` take the modes in turn. */
+export function modeTags(mode: string, turn: number, modes: readonly string[] = Object.keys(MODES)): string[] {
+  return mode === modes[turn % modes.length] ? [] : ["full"];
+}
+
 const GATES = "--feature-gates=PlayerTracking=true";
 const GAME_SERVERS = "/apis/agones.dev/v1/namespaces/default/gameservers";
 export const SPEC = gameSpec({

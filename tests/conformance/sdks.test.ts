@@ -3,14 +3,14 @@ import { Driver } from "./driver.ts";
 import { playExample } from "./example.ts";
 import { FAILURE_SCENARIOS } from "./failure-scenarios.ts";
 import { MockServer } from "./mock-server.ts";
-import { localMode, MODES, reservePort, useConformanceCluster } from "./modes.ts";
+import { localMode, MODES, modeTags, reservePort, useConformanceCluster } from "./modes.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { type Consumer, isSelected, loadSdk, SDK_IDS } from "./sdk.ts";
 import { BUILD_TIMEOUT_MS } from "./workspace.ts";
 
 describe.each(SDK_IDS.filter(isSelected))("%s", async (id) => {
   const { sdk, workspace } = await loadSdk(id);
-  if (sdk.build) testConsumer(sdk.build.bind(sdk, workspace));
+  if (sdk.build) testConsumer(sdk.build.bind(sdk, workspace), SDK_IDS.indexOf(id));
 
   for (const [name, run] of Object.entries(sdk.tests ?? {}))
     test(name, { timeout: BUILD_TIMEOUT_MS }, async () => {
@@ -20,7 +20,7 @@ describe.each(SDK_IDS.filter(isSelected))("%s", async (id) => {
     });
 });
 
-function testConsumer(build: () => Promise<Consumer>): void {
+function testConsumer(build: () => Promise<Consumer>, turn: number): void {
   let consumer: Consumer;
   beforeAll(async () => {
     consumer = await build();
@@ -44,9 +44,9 @@ function testConsumer(build: () => Promise<Consumer>): void {
     // One cluster per SDK, because the supervisor backs off when the same agent is killed repeatedly.
     const cluster = useConformanceCluster();
 
-    for (const { name, recorded, isExclusive, run } of SCENARIOS)
+    for (const [index, { name, recorded, isExclusive, run }] of SCENARIOS.entries())
       for (const [mode, prepare] of Object.entries(MODES))
-        test(`${mode}: ${name}`, { concurrent: !isExclusive }, async () => {
+        test(`${mode}: ${name}`, { concurrent: !isExclusive, tags: modeTags(mode, turn + index) }, async () => {
           await using server = await prepare(cluster, recorded);
           await using driver = new Driver(consumer, server.env);
           const [, subject] = await Promise.all([driver.connect(), server.start()]);

@@ -1,5 +1,5 @@
 import { defineConfig } from "vitest/config";
-import { nativeModules } from "../../vitest.config.ts";
+import { fullTag, nativeModules } from "../../vitest.config.ts";
 
 /** These tests need the toolchains of several languages. Run them through `run.ts`. */
 export default defineConfig({
@@ -8,6 +8,7 @@ export default defineConfig({
     name: "conformance",
     root: `${import.meta.dirname}/../..`,
     include: ["tests/conformance/**/*.test.ts"],
+    tags: [fullTag],
     globalSetup: ["tests/process-harness/run-folder.ts"],
     setupFiles: ["tools/tests/no-bare-patterns.ts"],
     testTimeout: 120_000,

@@ -95,7 +95,11 @@ async function expectOwnNode(project: string, packageManager = ["npm"]) {
 }
 
 describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
-  test("into a project, it serves the CLI and the import, has types, and writes nothing inside itself", async () => {
+  const tags = source === "git" ? ["full"] : [];
+
+  test("into a project, it serves the CLI and the import, has types, and writes nothing inside itself", {
+    tags,
+  }, async () => {
     const project = createProject(source);
     await output(project, ["npm", "install", sources[source]]);
     await expectOwnNode(project);
@@ -114,14 +118,14 @@ describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
     expect(snapshot(join(project, "node_modules/stadion"))).toEqual(installed);
   });
 
-  test("globally, it serves the CLI", async () => {
+  test("globally, it serves the CLI", { tags: "full" }, async () => {
     const prefix = join(home, `global-${source}`);
     await output(home, ["npm", "install", "--global", "--prefix", prefix, sources[source]]);
     for (const node of NODES) await playThroughCli([join(prefix, "bin/stadion")], home, node);
   });
 });
 
-describe("installed with --ignore-scripts", () => {
+describe("installed with --ignore-scripts", { tags: "full" }, () => {
   const project = join(home, "no-scripts");
   const prefix = join(home, "global-no-scripts");
   beforeAll(async () => {
@@ -156,6 +160,7 @@ test.each([
   ["yarn", "@yarnpkg/cli-dist@4.19.0"],
 ])(
   "installed with %s (%s), it serves the CLI and the import, and the project keeps its own Node.js",
+  { tags: "full" },
   async (name, spec) => {
     const project = createProject(spec.replace(/\W/g, "-"));
     await output(home, ["npm", "install", "--prefix", `${project}-tool`, spec]);
@@ -178,7 +183,7 @@ test.each([
 
 const isOldNode = !isNewEnough(String(spawnSync(NODES[0]!, ["-p", "process.versions.node"]).stdout));
 
-describe.runIf(isOldNode)("without a Node.js for this platform in the package", () => {
+describe.runIf(isOldNode)("without a Node.js for this platform in the package", { tags: "full" }, () => {
   const project = join(home, "download");
   const stadion = join(project, "node_modules/.bin/stadion");
   const withCache = (name: string) => ["env", `XDG_CACHE_HOME=${join(home, name)}`];

@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { fullTag } from "../../vitest.config.ts";
 
 /** Installs the package as users do. Needs git and an npm registry, so it is not part of `npm test`. */
 export default defineConfig({
@@ -6,6 +7,7 @@ export default defineConfig({
     name: "package",
     root: `${import.meta.dirname}/../..`,
     include: ["tests/package/*.test.ts"],
+    tags: [fullTag],
     testTimeout: 400_000,
     hookTimeout: 400_000,
   },
