@@ -43,6 +43,8 @@ async function allocate(pod: RunnerPod, given = {}): Promise<void> {
 
 /** The calls reach the new sidecar before it has read its GameServer. */
 async function afterRestart(pod: RunnerPod, ...calls: readonly string[]): Promise<void> {
+  // The sidecar saves the kind of launch in the background.
+  await eventually(() => expect(pod.journal()).toHaveProperty("launched"));
   await pod.killSidecar();
   proxy.cut();
   await pod.startSidecar();

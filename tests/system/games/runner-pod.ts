@@ -100,6 +100,10 @@ export class RunnerPod {
     await sidecar.ports();
   }
 
+  journal(): unknown {
+    return JSON.parse(readFileSync(join(this.folder, "state.json"), "utf8"));
+  }
+
   killSidecar(): Promise<void> {
     return this.sidecar[Symbol.asyncDispose]();
   }
