@@ -13,12 +13,7 @@ export const nativeModules = {
   env: { NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/compile` },
 };
 
-/** `.ci/run` without arguments is a smoke run. See tests/README.md. */
-export const fullTag = {
-  name: "full",
-  description: "Skipped in a smoke run.",
-  ...(process.env.STADION_SMOKE && { skip: true }),
-};
+export const fullTag = { name: "full", description: "Left out of a smoke run. See tests/README.md." };
 
 /** Unit and property tests sit beside the source; whole-system tests live in `tests/` and start real processes. */
 export default defineConfig({

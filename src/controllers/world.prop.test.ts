@@ -19,7 +19,7 @@ test("invariants hold in every scenario, and every fleet converges to its spec",
   );
 }, 3_600_000);
 
-test("a seed of the soak determines its whole run", async () => {
+test("a seed of the soak determines its whole run", { tags: "full" }, async () => {
   const scenario = { ...soakScenario(806145781), faultRate: 0.4 };
   expect(await runScenario(scenario)).toEqual(await runScenario(scenario));
 });

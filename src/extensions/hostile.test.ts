@@ -266,7 +266,7 @@ async function again(listener: HttpListener, body: Row["body"]): Promise<Measure
   return send(listener, GAMESERVERS, body);
 }
 
-test("no hostile object is retained in memory", { timeout: 60_000 }, async () => {
+test("no hostile object is retained in memory", { tags: "full", timeout: 60_000 }, async () => {
   setFlagsFromString("--expose-gc");
   onTestFinished(() => setFlagsFromString("--no-expose-gc"));
   const collect = runInNewContext("gc") as () => void;

@@ -304,7 +304,7 @@ async function play(topology: Topology, names: readonly string[]): Promise<void>
 test("the headline agrees with the most common incidents", () =>
   play("forwarding", Object.keys(INCIDENTS).slice(0, 4)));
 
-test.for(TOPOLOGIES)("the headline agrees with every incident, with %s", { tags: ["slow"] }, (topology) =>
+test.for(TOPOLOGIES)("the headline agrees with every incident, with %s", { tags: ["slow", "full"] }, (topology) =>
   play(topology, Object.keys(INCIDENTS)),
 );
 

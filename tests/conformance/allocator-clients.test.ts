@@ -10,7 +10,7 @@ import { DOTNET_ENV } from "./toolchains/dotnet.ts";
 import { BUILD_TIMEOUT_MS, type Command, Workspace } from "./workspace.ts";
 
 for (const [id, { build }] of Object.entries(PACKAGES))
-  describe.runIf(isSelected(id))(id, () => testClient(() => build(new Workspace(id))));
+  describe.runIf(isSelected(id))(id, () => testClient(() => build(new Workspace(id)), ["full"]));
 
 test.runIf(isSelected("client-python"))(
   "client-python: asyncio calls start no thread",

@@ -53,24 +53,32 @@ test.for([1, 2, 3, 4])("a few slow updates harm no other request (seed %i)", { t
   expect((await run("slow-updates", seed))["slow or unserved"]).toBeGreaterThan(1);
 });
 
-test.for([1, 2])("callers in a loop wait equally long (seed %i)", { tags: "slow" }, async (seed) => {
+test.for([1, 2])("callers in a loop wait equally long (seed %i)", { tags: ["slow", "full"] }, async (seed) => {
   expect((await run("closed-loop", seed))["mean ms"]).toBeGreaterThan(3000);
 });
 
-test.for([1, 2])("a keyed burst on a small API server leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
-  expect(unserved(await run("keyed-burst", seed))).toBeGreaterThan(500);
-});
+test.for([1, 2])(
+  "a keyed burst on a small API server leaks few servers (seed %i)",
+  { tags: ["slow", "full"] },
+  async (seed) => {
+    expect(unserved(await run("keyed-burst", seed))).toBeGreaterThan(500);
+  },
+);
 
 test.for([1, 2, 3, 4])("a burst is served in part, and leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
   expect(unserved(await run("burst", seed))).toBeGreaterThan(100);
 });
 
 // Consecutive seeds take a scenario's cases in turn.
-test.for([1, 2, 3, 4, 5])("each kind of request keeps its throughput (seed %i)", { tags: "slow" }, async (seed) => {
-  expect(unserved(await run("sustained", seed))).toBeGreaterThan(500);
-});
+test.for([1, 2, 3, 4, 5])(
+  "each kind of request keeps its throughput (seed %i)",
+  { tags: ["slow", "full"] },
+  async (seed) => {
+    expect(unserved(await run("sustained", seed))).toBeGreaterThan(500);
+  },
+);
 
-test.for([1, 2, 6])("a flood of one fleet hardly slows another (seed %i)", { tags: "slow" }, async (seed) => {
+test.for([1, 2, 6])("a flood of one fleet hardly slows another (seed %i)", { tags: ["slow", "full"] }, async (seed) => {
   expect((await run("flood", seed))["healthy confirmations"]).toBe(80);
 });
 
@@ -83,7 +91,7 @@ test.for([1, 2])("requests leave a partly failed cluster (seed %i)", { tags: "sl
 // Five times the capacity, from callers that send their deadline and from callers that do not.
 test.each([4, 5])(
   "sustained overload keeps the throughput and leaks few servers, seed %i",
-  { tags: "slow" },
+  { tags: ["slow", "full"] },
   async (seed) => {
     const totals = await run("overload", seed);
     // The number of calls follows the measured capacity, which is lower for callers with keys.
@@ -108,11 +116,15 @@ test("requests avoid a dark region within three seconds, and return to it withou
   expect(totals["waits served"]).toBe(4);
 });
 
-test("requests avoid a region that is slow, fails, or has lost its API server", { tags: "slow" }, async () => {
+test("requests avoid a region that is slow, fails, or has lost its API server", {
+  tags: ["slow", "full"],
+}, async () => {
   expect((await run("broken-region", 3)).failovers).toBeGreaterThan(30);
 });
 
-test("a key takes one server in an allowed region, whatever fails in three clusters", { tags: "slow" }, async () => {
+test("a key takes one server in an allowed region, whatever fails in three clusters", {
+  tags: ["slow", "full"],
+}, async () => {
   const totals = await run("region-storm", 2);
   expect(totals.replays).toBeGreaterThan(30);
   expect(totals["allocator restarts"]).toBeGreaterThan(3);

@@ -36,7 +36,7 @@ const CLOSED_MS = 8000;
 export function runTable(name: SupervisorName, start: Supervisor): void {
   const runsAll = process.env.ALL_GAMES || ["runner", "Pod", "wrapper"].includes(name);
   for (const row of [...TABLE, ...LAUNCHERS].filter((each) => (runsAll || each.everywhere) && !whyNotFor(name, each)))
-    test.skipIf(!canRun(row)).concurrent(row.name, async ({ expect }) => {
+    test.skipIf(!canRun(row)).concurrent(row.name, { tags: row.everywhere ? [] : ["full"] }, async ({ expect }) => {
       const { init = [], graceSeconds = 1200, action, events = ["SIGTERM", "saved"], end = "Clean" } = row;
       await using cleanup = new AsyncDisposableStack();
       const folder = writeFiles(row, cleanup);

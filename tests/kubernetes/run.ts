@@ -1,5 +1,5 @@
 /**
- * `npm run test:kubernetes [-- --smoke] [FILTER…]`: tests Stadion against real Kubernetes. `--smoke` leaves out *.full.test.ts.
+ * `npm run test:kubernetes [-- --smoke] [FILTER…]`: tests Stadion against real Kubernetes. `--smoke` makes it a smoke run (tests/README.md).
  * If the machine cannot run some of the tests, they are skipped, or fail when `CI` is set.
  */
 import { existsSync, globSync } from "node:fs";

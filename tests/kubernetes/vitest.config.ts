@@ -1,11 +1,12 @@
 import { defineConfig } from "vitest/config";
-import { nativeModules } from "../../vitest.config.ts";
+import { fullTag, nativeModules } from "../../vitest.config.ts";
 
 const slow = process.env.STADION_SMOKE ? ["**/*.full.test.ts"] : [];
 const root = `${import.meta.dirname}/../..`;
 export const common = {
   root,
   exclude: slow,
+  tags: [fullTag],
   setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
   fileParallelism: false,
   testTimeout: 60_000,

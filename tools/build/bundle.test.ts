@@ -68,7 +68,7 @@ function copyOfSources(name: string): string {
   return root;
 }
 
-test("a build with a truncated or missing file is stale", async () => {
+test("a build with a truncated or missing file is stale", { tags: "full" }, async () => {
   const root = copyOfSources("spoilt");
   const isBundled = () =>
     JSON.parse(
@@ -85,7 +85,9 @@ test("a build with a truncated or missing file is stale", async () => {
   }
 });
 
-test("fails with IncompleteBundle and writes nothing when a source refers to a missing file", async () => {
+test("fails with IncompleteBundle and writes nothing when a source refers to a missing file", {
+  tags: "full",
+}, async () => {
   const root = copyOfSources("broken");
   appendFileSync(join(root, "src/bin/wiring/version.ts"), 'console.log(new URL("./gone.json", import.meta.url));\n');
   await expect(bundle(root, join(root, "dist"))).rejects.toMatchObject({ code: "IncompleteBundle" });

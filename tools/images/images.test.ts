@@ -86,7 +86,7 @@ test.runIf(goVersion())(
 
 test.runIf(process.platform === "linux")(
   "without Go, the archive has the other images, and a warning names the runner",
-  { tags: "slow", timeout: 300_000 },
+  { tags: ["slow", "full"], timeout: 300_000 },
   async () => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-no-go-"));
     writeFileSync(join(folder.path, "go"), "#!/bin/sh\nexit 127\n", { mode: 0o755 });

@@ -34,7 +34,10 @@ const SLOW_TIER = "--tagsFilter=slow";
 
 /** Vitest counts the other tier as skipped, which would hide the tests that lack a tool. */
 function reportSkipped({ testResults }: Report, args: readonly string[]): void {
-  const all = testResults.flatMap(({ assertionResults }) => assertionResults).filter((t) => t.status === "skipped");
+  const notRun = testResults.flatMap(({ assertionResults }) => assertionResults).filter((t) => t.status === "skipped");
+  const all = notRun.filter(({ tags }) => !(process.env.STADION_SMOKE && tags.includes("full")));
+  if (all.length < notRun.length && !args.includes(FAST_TIER))
+    console.log(`${notRun.length - all.length} left out of this smoke run`);
   const slow = all.filter(({ tags }) => tags.includes("slow")).length;
   let skipped = all.length;
   if (args.includes(SLOW_TIER)) skipped = slow;
@@ -76,6 +79,7 @@ export function runVitest(
       "--reporter=./tools/tests/progress.ts",
       "--reporter=json",
       `--outputFile.json=${report}`,
+      ...(process.env.STADION_SMOKE ? ["--tagsFilter=!full"] : []),
       ...args,
     ],
     { stdio: "inherit", cwd },

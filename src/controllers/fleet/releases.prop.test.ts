@@ -14,5 +14,5 @@ const play = (maxEpisodes: number, numRuns: number): Promise<void> =>
 
 describe("through any releases, drains, limits and leader changes, players get working servers", () => {
   test("in short runs", { timeout: 120_000 }, () => play(4, 2));
-  test("in long runs", { tags: "slow", timeout: 3_600_000 }, () => play(14, Number(env.RELEASE_RUNS ?? 12)));
+  test("in long runs", { tags: ["slow", "full"], timeout: 3_600_000 }, () => play(14, Number(env.RELEASE_RUNS ?? 12)));
 });

@@ -53,7 +53,7 @@ test("a repeat stays with a cluster that lacks its API server", { tags: "slow" }
   expect(select(history, "called", { call: "repeat" }).some(({ error }) => error)).toBe(true);
 });
 
-test("a seed determines the whole history", { tags: "slow" }, async () => {
+test("a seed determines the whole history", { tags: ["slow", "full"] }, async () => {
   const features: Feature[] = [
     "reuse",
     "launch",

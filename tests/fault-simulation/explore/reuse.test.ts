@@ -2,6 +2,7 @@
  * Reuse costs no players. Each game meets the same parties with and without it.
  * `ALL_GAMES=1` runs every game, and gives every third an adaptive buffer.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, test } from "vitest";
 import { select } from "../judge/history.ts";

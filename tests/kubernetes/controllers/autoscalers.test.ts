@@ -17,7 +17,7 @@ import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { allocate, changeFleet } from "./objects.ts";
 
 const sync = { type: "FixedInterval", fixedInterval: { seconds: 1 } } as const;
@@ -26,7 +26,7 @@ const bufferOf = (bufferSize: number | string, maxReplicas: number, minReplicas 
 const inSeconds = (seconds: number): string =>
   `${new Date(systemClock.now() + seconds * 1000).toISOString().slice(0, 19)}Z`;
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
   beforeAll(async () => {
     cluster = await openRigCluster(kind);

@@ -9,11 +9,11 @@ import { isRetired } from "#rules/gameserver/drain.ts";
 import { autoscalerManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { accountKubeconfig } from "../rig/permissions.ts";
 import { allocate, census, changeFleet, serverNamed, serversOf } from "./objects.ts";
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
   beforeAll(async () => {
     cluster = await openRigCluster(kind);

@@ -3,10 +3,10 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { allocate, census, changeFleet, portsOf, serversOf } from "./objects.ts";
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
   let started = 0;
   const start = (): Controller => cluster.startController(`controller-${started++}`);

@@ -6,11 +6,11 @@ import { PODS } from "#api/core/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { fleetActions } from "./fleet-actions.ts";
 import { allocate, census, setsOf } from "./objects.ts";
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { concurrent: true }, (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", { concurrent: true }, (kind) => {
   let cluster: RigCluster;
   beforeAll(async () => {
     cluster = await openRigCluster(kind);

@@ -7,13 +7,13 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { requestPatch } from "#rules/fleet/rollout.ts";
 import { changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { fleetActions } from "./fleet-actions.ts";
 import { allocateWith, inState, setsOf } from "./objects.ts";
 
 const PATH = "/apis/agones.dev/v1/namespaces/default/fleets";
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { concurrent: true }, (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", { concurrent: true }, (kind) => {
   let cluster: RigCluster;
   beforeAll(async () => {
     cluster = await openRigCluster(kind);

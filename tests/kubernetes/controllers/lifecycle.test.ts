@@ -11,11 +11,11 @@ import { LEASES, PODS } from "#api/core/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { notPermitted } from "../rig/permissions.ts";
 import { allocate, census, changeFleet, inState, portsOf, serversOf, setsOf } from "./objects.ts";
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
   let controller: Controller;
   beforeAll(async () => {

@@ -5,14 +5,14 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
+import { CLUSTER_KINDS, type Controller, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { allocateBy, serverNamed } from "./objects.ts";
 import { sidecarCases } from "./sidecar-cases.ts";
 
 const PATH = "/apis/agones.dev/v1/namespaces/default/gameservers";
 const terminal: readonly (GameServerState | undefined)[] = ["Shutdown", "Error", "Unhealthy"];
 
-describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind) => {
+describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
   let controller: Controller;
   beforeAll(async () => {

@@ -35,6 +35,10 @@ const GATES = featureGates({ WasmAutoscaler: true });
 export const SILENT_IMAGE = "game:silent";
 
 export type ClusterKind = "Kubernetes" | "embedded";
+/** A smoke run leaves the embedded server to the system tests. */
+export const CLUSTER_KINDS: readonly ClusterKind[] = process.env.STADION_SMOKE
+  ? ["Kubernetes"]
+  : ["Kubernetes", "embedded"];
 
 export interface Controller {
   readonly process: Child;

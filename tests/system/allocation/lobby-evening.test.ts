@@ -22,7 +22,10 @@ const urlOf = async (cluster: Cluster): Promise<string> =>
 const caOf = (cluster: Cluster): string => readFileSync(join(cluster.dataDir, "allocator", "ca.crt"), "utf8");
 const apply = (cluster: Cluster, object: object) => cluster.stadion("apply -f -", { input: JSON.stringify(object) });
 
-test("no player with a seat is turned away or meets strangers", { tags: ["slow"], timeout: 600_000 }, async () => {
+test("no player with a seat is turned away or meets strangers", {
+  tags: ["slow", "full"],
+  timeout: 600_000,
+}, async () => {
   const token = (await eu.stadion("token create lobby --namespace default")).trim();
   const { metadata, ...stored } = JSON.parse(await eu.stadion("get allocatortoken lobby -o json"));
   await apply(us, { ...stored, metadata: { ...metadata, uid: undefined, resourceVersion: undefined } });

@@ -1,6 +1,7 @@
 /**
  * kubectl against a local cluster. Skipped if kubectl is not installed.
  * @module-tag slow
+ * @module-tag full
  */
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

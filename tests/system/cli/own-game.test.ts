@@ -47,7 +47,7 @@ test.for([
   ["init", "by-log", "--ready-on-log=is on port \\d+$"],
 ] as const)(
   "%s %s: each match has its own map, and dev joins the fleet",
-  { tags: "slow" },
+  { tags: ["slow", "full"] },
   async ([command, name, ready]) => {
     await create(command, name, ready);
     expect(await play(name, " --parameter MAP=dunes")).toBe("Welcome to dunes");
@@ -90,7 +90,7 @@ test("a stop command from init has its match's value", { tags: "slow" }, async (
   await eventually(() => expect(readdirSync(cwd)).toContain("save dunes"));
 });
 
-test("run returns once a new default is in effect", { tags: "slow" }, async () => {
+test("run returns once a new default is in effect", { tags: ["slow", "full"] }, async () => {
   await create("run", "changed", "--ready-on-port");
   await cluster.stadion(
     ["run", "--name=changed", "--strategy=Recreate", ...FLAGS, "--parameter=MAP=cave", "--ready-on-port", ...COMMAND],

@@ -1,6 +1,7 @@
 /**
  * The dashboard's matches in Chromium, on a reused server that launches its game.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";

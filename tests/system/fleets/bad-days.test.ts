@@ -52,13 +52,17 @@ async function play(day: Day): Promise<Score> {
 
 const days = [...DAYS.filter(({ hasLock }) => !hasLock), outage(1323)];
 
-test.for(days)("$name: at least $target matches are played, and none on the wrong build", async (day) => {
-  const score = await play(day);
-  const details = JSON.stringify(score);
-  expect(score.played, details).toBeGreaterThanOrEqual(day.target ?? score.asked);
-  expect(score.wrongBuild, details).toBe(0);
-  if (day.maxPods) expect(score.pods, details).toBeLessThanOrEqual(day.maxPods);
-});
+test.for(days)(
+  "$name: at least $target matches are played, and none on the wrong build",
+  { tags: "full" },
+  async (day) => {
+    const score = await play(day);
+    const details = JSON.stringify(score);
+    expect(score.played, details).toBeGreaterThanOrEqual(day.target ?? score.asked);
+    expect(score.wrongBuild, details).toBe(0);
+    if (day.maxPods) expect(score.pods, details).toBeLessThanOrEqual(day.maxPods);
+  },
+);
 
 const lock = DAYS.find(({ hasLock }) => hasLock) as Day;
 

@@ -253,7 +253,7 @@ describe.runIf(canRun)("the forwarder", () => {
     });
   });
 
-  test("fails held calls and merged pings after 30 seconds, and then recovers", async () => {
+  test("fails held calls and merged pings after 30 seconds, and then recovers", { tags: "full" }, async () => {
     const forwarder = await startInOutage();
     const held = await inTurn(["POST /health", "POST /ready", "POST /allocate"], (route) =>
       pause().then(() => send(forwarder, route, "{}")),

@@ -51,7 +51,7 @@ test.skipIf(!hasChromium)("one command serves match after match, until Ctrl-C", 
   await players.pages[0]!.getByText("Connecting…").waitFor();
 });
 
-describe.skipIf(!hasChromium || !NGINX)("on a single host", async () => {
+describe.skipIf(!hasChromium || !NGINX)("on a single host", { tags: "full" }, async () => {
   const [allocatorPort, matchmakerPort] = [await freePort(), await freePort()];
   const cluster = useCluster("--no-quick-start", "--game-ports", "7900-7949", "--allocator-port", `${allocatorPort}`);
   let nginx: Nginx;

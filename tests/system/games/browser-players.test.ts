@@ -1,6 +1,7 @@
 /**
  * Players of the browser game who leave or keep others waiting, on a fleet of one reused server.
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

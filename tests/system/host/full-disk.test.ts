@@ -1,6 +1,7 @@
 /**
  * A store on a file system that fills up. It is mounted in the cluster's own mount namespace, which needs root.
  * @module-tag slow
+ * @module-tag full
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

@@ -74,7 +74,7 @@ describe.runIf(process.platform === "linux")("on a range of four ports", () => {
     );
   });
 
-  test("each run of a reused server is judged by itself", async () => {
+  test("each run of a reused server is judged by itself", { tags: "full" }, async () => {
     await cluster.stadion(["run", "--reuse", "--name", "arena", "--", ...GAME]);
     removeLater("fleet arena");
     const [server] = await cluster.servers("arena", 1);
@@ -93,7 +93,7 @@ describe.runIf(process.platform === "linux")("on a range of four ports", () => {
     expect(await nextRun()).not.toContain("Another program");
   });
 
-  test("a game on another address than the node's is Ready, with a warning", async () => {
+  test("a game on another address than the node's is Ready, with a warning", { tags: "full" }, async () => {
     const run = (address: string) =>
       cluster.tryStadion(["run", "--name", "hidden", "--env", `LISTEN_ADDRESS=${address}`, "--", ...GAME]);
     const warning = /Players are sent to 127.0.0.1, but the UDP port "default" listens only on 127.0.1.1/;
