@@ -148,7 +148,7 @@ test("a launch that fails on its caller's value does not block the release", asy
 
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",
-  { tags: "full" },
+  { tags: "full", timeout: 150_000 },
   async (build) => {
     const rollout = async () => (await cluster.fleet(build)).status?.rollout;
     await applyLaunchFleet(cluster, build);
@@ -163,5 +163,4 @@ test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
     });
     expect((await playWith(cluster, build)).name).toContain(stable);
   },
-  150_000,
 );
