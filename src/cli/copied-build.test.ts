@@ -154,6 +154,62 @@ test("a release is refused if a rebuild has removed the link to the saves", asyn
   expect((await mapping())?.snapshot?.links).toEqual([]);
 });
 
+test.for([
+  ["is one folder deeper", "releases/2", () => renameSync("build", "releases/2")],
+  [
+    "has changed while the saves are away",
+    "build",
+    () => [renameSync("world", "away"), writeFileSync("build/map", "")],
+  ],
+  ["is unchanged while the saves are away", "build", () => renameSync("world", "away")],
+  ["finds a file in their place", "build", () => [renameSync("world", "away"), writeFileSync("world", "")]],
+] as const)("a build that %s is refused, until it is released as the message says", async ([, folder, change]) => {
+  const { release, run, mapping, home } = await setUp();
+  for (const each of ["world", "releases"]) mkdirSync(each);
+  symlinkSync("../world", "build/world");
+  await release();
+  const before = await mapping();
+  change();
+  const next = (...flags: string[]) => run(["run", "--timeout=0", "--name=arena", ...flags, "--", "./game"]);
+  const { code, err } = await next(`--copy=${folder}`);
+  expect([code, await mapping()]).toEqual([1, before]);
+  expect(err).toContain(`${folder}/world leads to ${join(home, folder, "../world")}, where`);
+
+  process.chdir(/release once without --copy, from the folder (.*)\. Later/.exec(err)?.[1] ?? "");
+  rmSync("world");
+  expect((await next()).code).toBe(ACCEPTED);
+  process.chdir(home);
+  expect((await next(`--copy=${folder}`)).code).toBe(ACCEPTED);
+  expect((await mapping())?.snapshot?.links).toEqual([]);
+});
+
+test("apply and undo refuse a link that leads nowhere, and apply's advice works", async () => {
+  const { run, client, fleet, mapping } = await setUp();
+  await run("init arena --image arena:1 --replicas 1 --copy build -- ./game");
+  const apply = () => run("apply -f fleet.yaml");
+  mkdirSync("world");
+  symlinkSync("../world", "build/world");
+  await apply();
+  await recordRevision(client, await fleet(), 1);
+  edit("arena:1", "arena:2");
+  await apply();
+  await recordRevision(client, await fleet(), 2);
+  renameSync("world", "away");
+  expect(await run("rollout undo arena")).toMatchObject({ code: 1, err: expect.stringMatching(/no saves.*--force/) });
+  edit("arena:2", "arena:3");
+  expect(await apply()).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('release once with stadion.dev/local-copy: "false" and a new image tag'),
+  });
+
+  edit('"true"', '"false"');
+  expect((await apply()).code).toBe(0);
+  edit('"false"', '"true"');
+  edit("arena:3", "arena:4");
+  expect((await apply()).code).toBe(0);
+  expect((await mapping())?.snapshot?.links).toEqual([]);
+});
+
 test("an undo to a build without the link to the saves needs --force", async () => {
   const { release, run, client, fleet } = await setUp();
   await release();

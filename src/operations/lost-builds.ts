@@ -88,22 +88,24 @@ async function snapshotProblem(
       message: `the snapshot of revision ${number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
       needsForce: true,
     };
-  const { lost, warnings } = running
+  const { lost, deadEnd, warnings } = running
     ? changedLinks({ fleet, snapshot: running, files: await readSnapshot(dataDir, running) }, files.entries)
     : {
         warnings: [
           `revision ${number} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
         ],
       };
+  const problem = deadEnd
+    ? `leads to ${deadEnd}, where the game would find no saves`
+    : "is not a link out of the build, so whatever the game saves there is lost";
   const messages = [
     ...warnings,
     ...(await originalCodeWarnings(snapshot.source, files, command)).map((text) => `in revision ${number}, ${text}`),
-    ...(lost
-      ? [`in revision ${number}, ${lost} is not a link out of the build, so whatever the game saves there is lost`]
-      : []),
+    ...(lost ? [`in revision ${number}, ${lost} ${problem}`] : []),
   ];
   if (messages.length === 0) return undefined;
-  return { message: messages.join(". Also, "), needsForce: !!lost, remedy: "Release that build again with the link" };
+  const remedy = deadEnd ? "Put the saves there" : "Release that build again with the link";
+  return { message: messages.join(". Also, "), needsForce: !!lost, remedy };
 }
 
 /** Where and how a template's game starts. Undefined if its image is not mapped to a folder. */

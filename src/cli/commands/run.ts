@@ -138,7 +138,13 @@ async function run(
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
-    const release = { dataDir: session.dataDir, command: gameCommand, fleet: before, running: previous?.snapshot };
+    const release = {
+      dataDir: session.dataDir,
+      command: gameCommand,
+      fleet: before,
+      running: previous?.snapshot,
+      withoutCopy: `release once without --copy, from the folder ${copied?.folder}`,
+    };
     for (const warning of build ? await checkRelease(build, release) : []) terminal.err(`Warning: ${warning}`);
     await build?.keep();
     await changeImages(client, (map) => ({ ...map, ...mappings }));

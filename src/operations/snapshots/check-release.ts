@@ -14,22 +14,27 @@ export interface Release {
   /** The fleet until now, and its snapshot. */
   readonly fleet: Fleet | undefined;
   readonly running: Snapshot | undefined;
+  /** How this command releases a build without copying it, as an instruction. */
+  readonly withoutCopy: string;
 }
 
-/** Returns warnings. Rejects with `StadionError` if a link through which the game may save is gone. */
+/** Returns warnings. Rejects with `StadionError` if a link through which the game may save is gone, or leads nowhere. */
 export async function checkRelease(
   build: ScannedBuild,
-  { dataDir, command, fleet, running }: Release,
+  { dataDir, command, fleet, running, withoutCopy }: Release,
 ): Promise<string[]> {
   const { id, source } = build.snapshot;
-  const { lost, warnings = [] } =
-    fleet && running && running.id !== id
-      ? changedLinks({ fleet, snapshot: running, files: await readSnapshot(dataDir, running) }, build.entries)
-      : {};
-  if (lost)
+  // The same snapshot has the same links, but their folders may be away.
+  const files = running && running.id !== id ? await readSnapshot(dataDir, running) : undefined;
+  const changes = fleet && running && changedLinks({ fleet, snapshot: running, files }, build.entries);
+  if (changes?.lost) {
+    const problem = changes.deadEnd
+      ? `leads to ${changes.deadEnd}, where the game would find no saves. Correct the link, or put the saves there`
+      : "is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link";
     throw new StadionError(
       "Refused",
-      `${join(source, lost)} is no longer a link out of the build, so whatever the game saves there would be lost. Restore the link. If you removed it on purpose, release once without copying`,
+      `${join(source, changes.lost)} ${problem}. If the link is meant to go, ${withoutCopy}. Later releases can copy again`,
     );
-  return [...warnings, ...(await originalCodeWarnings(source, build, command))];
+  }
+  return [...(changes?.warnings ?? []), ...(await originalCodeWarnings(source, build, command))];
 }

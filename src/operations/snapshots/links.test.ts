@@ -96,11 +96,19 @@ test("a link may pass through forty links, as in Linux", async () => {
 });
 
 test("a link that moves causes a warning only if there may be saves at its old place", async () => {
-  expect(await compare({ "old/saves": "-> @/world", "new/saves": "-> @/other" })).toEqual({
+  expect(await compare({ "other/": "", "old/saves": "-> @/world", "new/saves": "-> @/other" })).toEqual({
     lost: undefined,
     warnings: ["in this build, saves leads to @/other instead of @/world. Any saves stay at the old place"],
   });
   expect(await compare({ "old/saves": "-> @/missing", "new/saves": "-> @/other" })).toEqual(UNCHANGED);
+});
+
+test("a link to a folder or a saved file is lost if it now leads nowhere", async () => {
+  for (const target of ["world", "db"])
+    expect(await compare({ db: "", "old/saves": `-> @/${target}`, "new/saves": "-> @/missing" })).toEqual({
+      lost: "saves",
+      warnings: [],
+    });
 });
 
 test("a link within the build may be dropped", async () => {
@@ -109,6 +117,14 @@ test("a link within the build may be dropped", async () => {
 
 test("the recorded links are guarded even if the running snapshot is missing", () => {
   const running = { fleet, snapshot: { id: "", source: "", links: ["mods", "saves"] }, files: undefined };
-  const link = { path: "mods", kind: "link", target: "/mods", mode: 0, size: 0, mtimeMs: 0, ctimeMs: 0 } as const;
+  const link = {
+    path: "mods",
+    kind: "link",
+    target: folderWith({}),
+    mode: 0,
+    size: 0,
+    mtimeMs: 0,
+    ctimeMs: 0,
+  } as const;
   expect(changedLinks(running, [link])).toEqual({ lost: "saves", warnings: [] });
 });

@@ -85,7 +85,13 @@ export async function mapSnapshot(
     if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
     return options.warned(`image ${image} keeps its snapshot, although ${change}`);
   }
-  const release = { dataDir: options.dataDir, command: [...command, ...args], fleet, running: running?.snapshot };
+  const release = {
+    dataDir: options.dataDir,
+    command: [...command, ...args],
+    fleet,
+    running: running?.snapshot,
+    withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
+  };
   for (const warning of await checkRelease(build, release)) options.warned(warning);
   if (options.dryRun) return;
   await keep();
