@@ -202,6 +202,17 @@ function foreignServer(entry: Called, facts: Facts): Finding {
 /** These are answers, which other rules judge. */
 const ANSWERS = ["NoServerError", "MatchNotFoundError", "ServerEndedError", "InvalidRequestError"];
 
+/** Whether the call waited for the load of a game that failed, or whose sidecar was impaired. */
+function awaitedBadLoad(entry: Called, facts: Facts): boolean {
+  const { match, since, at } = entry;
+  if (!takesServer(entry) || !facts.request(match)?.loadMs) return false;
+  // Unlike `takenBy`, this includes the servers of worlds and backfills.
+  const writes = select(between(facts.history, since, at), "stored", { by: "allocator", request: match });
+  return writes.some(
+    ({ server }) => facts.hasFailed(server, since, at) || facts.isImpaired(["sidecar"], { server }, since, at),
+  );
+}
+
 /** A call about a running match depends only on that match's region. Any other may need them all. */
 function failedCall(entry: Called, facts: Facts): Finding {
   const { call, match, error, since, at } = entry;
@@ -210,13 +221,7 @@ function failedCall(entry: Called, facts: Facts): Finding {
     : undefined;
   return {
     wrong: error && !ANSWERS.includes(error),
-    excused:
-      isHindered(entry, facts.regionOf(running?.server), facts) ||
-      (takesServer(entry) &&
-        facts.request(match)?.loadMs &&
-        takenBy(entry, facts).some(
-          ({ server }) => facts.hasFailed(server, since, at) || facts.isImpaired(["sidecar"], { server }, since, at),
-        )),
+    excused: isHindered(entry, facts.regionOf(running?.server), facts) || awaitedBadLoad(entry, facts),
   };
 }
 

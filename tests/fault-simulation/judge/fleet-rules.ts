@@ -15,6 +15,9 @@ const eachSettledServer =
       }),
     );
 
+const isStarting = (state: string): boolean =>
+  /^(PortAllocation|Creating|Starting|Scheduled|RequestReady)$/.test(state);
+
 /** A repeat after the end starts a new match, which a backend has then confirmed although it has no players. */
 function isConfirmedRestart({ match, server }: Entry, facts: Facts): boolean {
   const story = facts.ofMatch(match);
@@ -108,7 +111,8 @@ export const FLEET_RULES = {
   ),
   "a release finishes": each("settled", ({ servers, build }) => ({
     wrong: servers.some((server) => server.state === "Ready" && server.build !== build),
-    excused: !build,
+    // A blocked release resumes when a new server becomes Ready, so it has not stopped while one is starting.
+    excused: !build && !servers.some(({ state }) => isStarting(state)),
   })),
   "a drain finishes": eachSettledServer(({ state, isOnDrainedNode }) => state === "Ready" && isOnDrainedNode),
   "each request is served once the faults have stopped": goesUnserved,

@@ -385,3 +385,25 @@ test("only a recent launch that hung in the same region excuses the replacement 
   expect(isExcused(...used, { ...became, region: "us" }, ...hangs)).toBe(false);
   expect(isExcused(...used, became, ...hangs, ...Array(20).fill(updated))).toBe(false);
 });
+
+test("a call for a world may time out only if a game that it waited for has failed", () => {
+  const world = { type: "requested", match: "party", kind: "world", world: "north", loadMs: 6000 } as const;
+  const freeze = { ...crash, fault: "freeze" };
+  const timeout = { ...called, call: "allocate", match: "party", error: "OutcomeUnknownError", since: 12_000 } as const;
+  const failed = ["a call fails only because of a fault"];
+  expect(broken(world, taken, freeze, timeout)).toEqual([]);
+  expect(broken(world, taken, { ...freeze, server: "b" }, timeout)).toEqual(failed);
+  expect(broken(world, { ...taken, request: "other" }, freeze, timeout)).toEqual(failed);
+  expect(broken(world, taken, freeze, { ...timeout, since: 7000 })).toEqual(failed);
+  expect(broken({ ...world, loadMs: undefined }, taken, freeze, timeout)).toEqual(failed);
+});
+
+test("a blocked release has settled only if no server is starting, and must then serve requests", () => {
+  const blocked = { ...settled, build: undefined };
+  const starting = { server: "c", state: "Scheduled", build: "2" };
+  expect(broken(blocked)).toEqual([]);
+  expect(broken({ ...blocked, servers: [idle, starting] })).toEqual(["a release finishes"]);
+  expect(broken(blocked, requested, { ...called, call: "allocate", error: "NoServerError" })).toEqual([
+    "each request is served once the faults have stopped",
+  ]);
+});
