@@ -1,7 +1,7 @@
 /** The rules of named worlds: who may open or join one. */
 
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
+import { counterLimit, INT64_MAX, listLimit } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { quoted } from "#api/meta/quote.ts";
@@ -16,14 +16,15 @@ export const canOpen = (spec: GameServerAllocationSpec, server: GameServer): boo
 /** False if a counter or list of the server would drop some of what the request adds. Held seats have a test of their own. */
 function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {
   return (
-    Object.entries(status?.counters ?? {}).every(([name, { count = 0n, capacity = 0n }]) => {
+    Object.entries(status?.counters ?? {}).every(([name, counter]) => {
       const change = counters?.[name];
-      return change?.action !== "Increment" || count + (change.amount ?? 0n) <= (change.capacity ?? capacity);
+      if (change?.action !== "Increment") return true;
+      return (counter.count ?? 0n) + (change.amount ?? 0n) <= (change.capacity ?? counterLimit(counter));
     }) &&
-    Object.entries(status?.lists ?? {}).every(([name, { values, capacity = 0n }]) => {
+    Object.entries(status?.lists ?? {}).every(([name, list]) => {
       const change = lists?.[name];
       if (!change?.addValues?.length || change.holdSeconds) return true;
-      return new Set([...(values ?? []), ...change.addValues]).size <= (change.capacity ?? capacity);
+      return new Set([...(list.values ?? []), ...change.addValues]).size <= (change.capacity ?? listLimit(list));
     })
   );
 }

@@ -19,8 +19,9 @@ const HOLD_BYTES = 128;
 interface ListNeed {
   readonly name: string;
   readonly seats: number;
-  /** Values that take up none of the other places if the list has them, because the action holds or deletes them. */
-  readonly own: readonly string[];
+  /** The values that the action holds, and those that it deletes. If the list has them, they take up none of the other places. */
+  readonly held: readonly string[];
+  readonly deleted: readonly string[];
   /** The capacity that the action sets. */
   readonly capacity: bigint | undefined;
 }
@@ -46,7 +47,8 @@ export function seatsNeeded(
     lists: actions.map(([name, { addValues = [], deleteValues = [], capacity }]) => ({
       name,
       seats: new Set(addValues).size,
-      own: [...addValues, ...deleteValues].filter(mayBeListed),
+      held: [...new Set(addValues)].filter(mayBeListed),
+      deleted: deleteValues.filter(mayBeListed),
       // A capacity beyond the limit is not applied.
       capacity: capacity != null && capacity <= maxListItems ? capacity : undefined,
     })),
@@ -79,9 +81,14 @@ const clausesOf = ({ lists, annotationKiB }: SeatsNeed): Clause[] => [
   },
 ];
 
-/** The list must fit its capacity after the whole action, so that nobody is cut from it. */
-function roomClause({ name, seats, own, capacity }: ListNeed): Clause {
-  const owned = new Set(own);
+/**
+ * The list must fit its capacity after the whole action, so that nobody is cut from it. Listed players can return even to a list
+ * that exceeds its capacity, unless the action sets one.
+ */
+function roomClause({ name, seats, held, deleted, capacity }: ListNeed): Clause {
+  const owned = new Set([...held, ...deleted]);
+  const isReturning = (listed: readonly string[]): boolean =>
+    capacity === undefined && held.length === seats && held.every((value) => listed.includes(value));
   return {
     clause: `list ${name} has room for ${seats} ${seats === 1 ? "seat" : "seats"}`,
     matches: ({ status }) => {
@@ -89,7 +96,7 @@ function roomClause({ name, seats, own, capacity }: ListNeed): Clause {
       if (!list || !Object.hasOwn(status?.lists ?? {}, name)) return false;
       const { values = [] } = list;
       const others = owned.size > 0 ? values.filter((value) => !owned.has(value)) : values;
-      return others.length + seats <= (capacity ?? list.capacity ?? 0n);
+      return others.length + seats <= (capacity ?? list.capacity ?? 0n) || isReturning(values);
     },
   };
 }

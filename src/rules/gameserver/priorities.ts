@@ -1,5 +1,6 @@
 /** Which of two servers a list of priorities prefers. */
 import type { Priority } from "#api/agones/common.ts";
+import { counterRoom, listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 
 /**
@@ -9,11 +10,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 export function availableCapacity({ status }: GameServer, { type, key = "" }: Priority): bigint | undefined {
   if (type === "Counter") {
     const counter = own(status?.counters, key);
-    return counter && (counter.capacity ?? 0n) - (counter.count ?? 0n);
+    return counter && counterRoom(counter);
   }
   if (type === "List") {
     const list = own(status?.lists, key);
-    return list && (list.capacity ?? 0n) - BigInt(list.values?.length ?? 0);
+    return list && listRoom(list);
   }
   return undefined;
 }

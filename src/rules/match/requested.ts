@@ -3,6 +3,7 @@
  * Ordinary increments and additions need no entry, because they show in the counter or list itself.
  */
 import { SDK_PREFIX } from "#api/agones/constants.ts";
+import { counterLimit } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { Changes } from "./edit.ts";
@@ -75,7 +76,7 @@ function counterEntries({ metadata, status }: GameServer, { counters }: GameServ
     if (capacity != null) entries.push([version, "counter", key]);
     const sign = action === "Increment" ? 1n : action === "Decrement" ? -1n : 0n;
     const wanted = (counter.count ?? 0n) + sign * (amount ?? 0n);
-    const over = wanted - (capacity ?? counter.capacity ?? 0n);
+    const over = wanted - (capacity ?? counterLimit(counter));
     if (wanted < 0n || over > 0n) entries.push([version, "excess", key, String(wanted < 0n ? wanted : over)]);
   }
   return entries;

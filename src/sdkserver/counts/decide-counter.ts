@@ -1,11 +1,11 @@
 /** Decides how an SDK call changes a counter. */
 import type { CounterStatus } from "#api/agones/common.ts";
-import { withCount } from "#api/agones/gameserver/counters-and-lists.ts";
+import { counterLimit, withCount } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 
 /**
  * A relative change, which preserves concurrent updates by other writers. The result is `count` (or the stored count)
- * plus `diff`, capped at `ceiling`, then clamped between 0 and the capacity.
+ * plus `diff`, capped at `ceiling`, then clamped between 0 and what the counter can hold.
  */
 export interface CounterChange {
   readonly type: "counter";
@@ -15,6 +15,8 @@ export interface CounterChange {
   readonly diff: bigint;
   /** The upper bound left by an earlier capacity reduction. */
   readonly ceiling?: bigint;
+  /** The capacity was set before an allocation, so only `ceiling` lowers the count. */
+  readonly precedesAllocation?: boolean;
   /** The count before the change, which shows what allocations have added since. Absent in older journals. */
   readonly from?: bigint;
 }
@@ -43,7 +45,7 @@ export function decideCounter(
   if (!counter) return { refused: `counter not found: ${name}` };
   if (capacity !== undefined && capacity < 0n)
     return { refused: `out of range. Capacity must be greater than or equal to 0. Found Capacity: ${capacity}` };
-  const max = capacity ?? counter.capacity ?? 0n;
+  const max = capacity ?? counterLimit(counter);
   const asked = [
     ...(count === undefined ? [] : [count]),
     ...(countDiff === 0n ? [] : [(count ?? counter.count ?? 0n) + countDiff]),
@@ -51,8 +53,9 @@ export function decideCounter(
   const found = asked.find((value) => value < 0n || value > max);
   if (found !== undefined)
     return {
-      refused: `out of range. Count must be within range [0,Capacity]. Found Count: ${found}, Capacity: ${max}`,
+      refused: `out of range. Count must be within range [0,Capacity]. Found Count: ${found}, Capacity: ${capacity ?? counter.capacity ?? 0n}`,
     };
+  const resizes = capacity !== undefined && (capacity !== counter.capacity || capacity < (counter.count ?? 0n));
   return {
     change: {
       type: "counter",
@@ -60,16 +63,19 @@ export function decideCounter(
       diff: countDiff,
       from: counter.count ?? 0n,
       ...(count !== undefined && { count }),
-      ...(capacity !== undefined && capacity !== counter.capacity && { capacity, ceiling: capacity }),
+      ...(resizes && { capacity, ceiling: capacity }),
     },
   };
 }
 
-export function applyToCounter(counter: CounterStatus, { capacity, count, diff, ceiling }: CounterChange) {
+export function applyToCounter(counter: CounterStatus, change: CounterChange) {
+  const { capacity, count, diff, ceiling, precedesAllocation } = change;
   const sum = (count ?? counter.count ?? 0n) + diff;
+  const keepsLimit = capacity === undefined || (precedesAllocation && capacity < counterLimit(counter));
   return withCount(
     { ...counter, capacity: capacity ?? counter.capacity ?? 0n },
     ceiling === undefined ? sum : min(sum, ceiling),
+    keepsLimit ? counterLimit(counter) : capacity,
   );
 }
 
@@ -89,6 +95,7 @@ export function mergeCounterChanges(older: CounterChange, newer: CounterChange):
     diff: begins.diff + newer.diff,
     from: older.from,
     ...(capacity !== undefined && { capacity }),
+    ...(newer.capacity === undefined && older.precedesAllocation && { precedesAllocation: true }),
     ...(begins.count !== undefined && { count: begins.count }),
     ...(ceilings.length > 0 && { ceiling: ceilings.reduce(min) }),
   };

@@ -79,7 +79,7 @@ export class ListAppender {
     if (values.includes(value)) return result;
     // The addition may still be pending, and must not take a place that becomes free.
     await submit({ type: "list", key: name, ...NO_VALUES, remove: [value] });
-    throw new RpcError("Unknown", noRoom(capacity, Number(capacity)));
+    throw new RpcError("Unknown", noRoom(capacity, Math.max(values.length, Number(capacity))));
   }
 
   /** Reads the object, at most as often as it may be written. Never rejects. */

@@ -13,7 +13,7 @@ import { decideCounter } from "../counts/decide-counter.ts";
 import { decideList, decideRemoval } from "../counts/decide-list.ts";
 import type { Fault } from "./fake-gameserver-api.ts";
 import { RestartableSdkServer } from "./restart-fixture.ts";
-import { type Observed, SdkRules } from "./sdk-rules.ts";
+import { brokenBySelection, type Observed, SdkRules } from "./sdk-rules.ts";
 import type { Trial } from "./trial.ts";
 
 const CAPACITY = 3n;
@@ -31,6 +31,7 @@ const step = fc.oneof(
   weighted(6, fc.record({ do: kind("arrive"), name })),
   weighted(4, fc.record({ do: kind("leave"), name })),
   weighted(1, fc.record({ do: kind("replace"), keep: fc.uniqueArray(name, { maxLength: 1 }) })),
+  weighted(3, fc.record({ do: kind("close", "reopen") })),
   weighted(3, fc.record({ do: kind("ready") })),
   weighted(1, fc.record({ do: kind("score", "map") })),
   weighted(
@@ -55,6 +56,7 @@ const observe = (server: GameServer): Observed => ({
   isAllocated: server.status?.state === "Allocated",
   hasWorld: readMatch(server).world !== undefined,
   players: playersOf(server),
+  capacity: Number(server.status?.lists?.players?.capacity),
   score: Number(server.status?.counters?.score?.count),
   map: server.metadata.labels?.["agones.dev/sdk-map"],
 });
@@ -127,6 +129,10 @@ class Evening {
           const list = { name: "players", capacity: 0n, values: playersOf(seen).filter((each) => kept.has(each)) };
           return decideList(seen, { list, mask: ["values"] });
         });
+      case "close":
+        return this.#resize((seen) => BigInt(playersOf(seen).length));
+      case "reopen":
+        return this.#resize((seen) => BigInt(Math.max(Number(CAPACITY), playersOf(seen).length)));
       case "ready":
         this.#rules.askedToLeave(await this.#isInformed(), this.#appending);
         return this.#finish(session.ready());
@@ -161,7 +167,9 @@ class Evening {
   #request(addValues: readonly string[], holdSeconds: number): void {
     const before = this.#stored;
     const lists = { players: { addValues, holdSeconds } };
-    if (this.#isRestoring || !seatsMatcher({ lists })?.(before)) return;
+    const isGranted = seatsMatcher({ lists })?.(before) === true;
+    this.broken.push(...brokenBySelection(observe(before), addValues, isGranted));
+    if (this.#isRestoring || !isGranted) return;
     const writes = [`replica.${this.#sdk.clock.monotonic().toString(36)}`];
     const spec = { lists, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
@@ -223,6 +231,15 @@ class Evening {
     );
   }
 
+  /** The capacity has room for everyone whom the game can see, so it must cut nobody. */
+  #resize(capacityFor: (seen: GameServer) => bigint): Promise<void> {
+    return this.#finish(
+      this.#sdk.session.count(this.#signal, (seen) =>
+        decideList(seen, { list: { name: "players", capacity: capacityFor(seen), values: [] }, mask: ["capacity"] }),
+      ),
+    );
+  }
+
   #recover(): void {
     const { api } = this.#sdk;
     api.faults.length = 0;
@@ -267,7 +284,7 @@ class Evening {
 
 export const RULES_TRIAL: Trial = {
   invariant:
-    "the SDK server follows its rules through returning players, outages, lost responses, restores and restarts",
+    "the SDK server follows its rules through returning players, closed lobbies, outages, lost responses, restores and restarts",
   runs: 300,
   property: fc.asyncProperty(
     fc.array(step, { maxLength: 60, size: "max" }),

@@ -8,6 +8,7 @@ export interface Observed {
   readonly isAllocated: boolean;
   readonly hasWorld: boolean;
   readonly players: readonly string[];
+  readonly capacity: number;
   readonly score: number;
   readonly map: string | undefined;
 }
@@ -32,6 +33,13 @@ interface Player {
  * admission makes it `running` again.
  */
 type Match = "running" | "postponed" | "leaving";
+
+/** The rules that a request for seats breaks. Listed players can always return, and new ones need free places. */
+export function brokenBySelection({ players, capacity }: Observed, party: readonly string[], isGranted: boolean) {
+  const newcomers = party.filter((name) => !players.includes(name));
+  const hasRoom = newcomers.length === 0 || players.length + newcomers.length <= capacity;
+  return isGranted === hasRoom ? [] : [`the request for ${party} must be ${hasRoom ? "granted" : "refused"}`];
+}
 
 export class SdkRules {
   readonly #players = new Map<string, Player>();

@@ -1,4 +1,7 @@
-/** Rewrites a change that the game made before it saw an allocation, so that the result is as if the change had come first. */
+/**
+ * Rewrites a change that the game made before it saw an allocation, so that the result is as if the change had come first.
+ * The allocation has succeeded, though, so its values stay even if they exceed a capacity that the game had set.
+ */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Requested, RequestedType } from "#rules/match/requested.ts";
 import { type CounterChange, counterOf } from "../counts/decide-counter.ts";
@@ -40,21 +43,30 @@ const sumOf = (amounts: readonly string[]): bigint =>
   amounts.reduce((sum, amount) => (/^-?\d+$/.test(amount) ? sum + BigInt(amount) : sum), 0n);
 
 function counterBefore(change: CounterChange, now: bigint, excess: bigint): CounterChange {
-  const { count, ceiling, diff, from = now } = change;
+  const { capacity, count, ceiling, diff, from = now } = change;
   const added = now - from + excess;
-  return {
+  const ordered = {
     ...change,
     from: now,
     ...(count === undefined ? { diff: diff + excess } : { count: count + added }),
     ...(ceiling !== undefined && { ceiling: ceiling + added }),
   };
+  if (capacity === undefined) return ordered;
+  // Only what the allocation has really added may exceed the capacity. Its excess must fit.
+  const own = min((count ?? from) + diff, ceiling);
+  const limit = max(capacity, own + now - from);
+  return { ...ordered, precedesAllocation: true, ...(own + added > limit && { ceiling: limit }) };
 }
 
 function listBefore(change: ListChange, entries: readonly Requested[]): ListChange {
   const [kept, deleted] = [new Set(valuesOf(entries, "kept")), new Set(valuesOf(entries, "deleted"))];
   return {
     ...change,
+    ...(change.capacity !== undefined && { precedesAllocation: true }),
     remove: change.remove.filter((value) => !kept.has(value)),
     add: change.add.filter((value) => !deleted.has(value) || change.confirm?.includes(value)),
   };
 }
+
+const min = (a: bigint, b = a): bigint => (a < b ? a : b);
+const max = (a: bigint, b: bigint): bigint => (a > b ? a : b);

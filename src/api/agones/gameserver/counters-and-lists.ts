@@ -1,6 +1,9 @@
 /**
  * Counters and lists of a GameServer: the clamping and truncation rules, and the actions with their error texts.
  * The SDK server, allocation and the controllers call the same functions. All values are exact int64.
+ *
+ * A counter or list exceeds its capacity if the game lowered that just before an allocation. It then counts as full, and only
+ * setting a capacity cuts it.
  */
 import type { AggregatedStatus, CounterStatus, ListStatus } from "../common.ts";
 import { LIST_MAX_ITEMS } from "../constants.ts";
@@ -26,25 +29,39 @@ export function addAggregates(a: AggregatedStatus, b: AggregatedStatus): Require
   };
 }
 
-/** Sets the count, clamped to 0..capacity. */
-export function withCount(counter: CounterStatus, count: bigint): CounterStatus {
-  const capacity = counter.capacity ?? 0n;
-  return { ...counter, count: count < 0n ? 0n : count > capacity ? capacity : count };
+/** The most that a counter can hold: its capacity, or its count if that is higher. */
+export const counterLimit = ({ count = 0n, capacity = 0n }: CounterStatus): bigint =>
+  count > capacity ? count : capacity;
+
+/** The most that a list can hold: its capacity, or its size if that is larger. */
+export const listLimit = ({ values = [], capacity }: ListStatus): bigint =>
+  counterLimit({ count: BigInt(values.length), capacity });
+
+/** The available capacity, which is never negative. */
+export const counterRoom = (counter: CounterStatus): bigint => counterLimit(counter) - (counter.count ?? 0n);
+export const listRoom = (list: ListStatus): bigint => listLimit(list) - BigInt(list.values?.length ?? 0);
+
+/** Sets the count, clamped between 0 and `limit`. */
+export function withCount(counter: CounterStatus, count: bigint, limit = counterLimit(counter)): CounterStatus {
+  return { ...counter, count: count < 0n ? 0n : count > limit ? limit : count };
 }
 
 /** Sets the capacity; a count above it is lowered to fit. */
 function withCounterCapacity(counter: CounterStatus, capacity: bigint): CounterStatus {
-  return withCount({ ...counter, capacity }, counter.count ?? 0n);
+  return withCount({ ...counter, capacity }, counter.count ?? 0n, capacity);
 }
 
 /** Sets the capacity; values beyond it are cut from the end. */
-function withListCapacity(list: ListStatus, capacity: bigint): ListStatus {
+export function withListCapacity(list: ListStatus, capacity: bigint): ListStatus {
   return { ...list, capacity, values: (list.values ?? []).slice(0, Number(capacity)) };
 }
 
-/** Appends the values that are not there yet, in order, removes duplicates, and cuts to the capacity from the end. */
+/** Removes duplicates, and appends the values that are not there yet, in order, until the list is full. */
 export function withValues(list: ListStatus, values: readonly string[]): ListStatus {
-  return withListCapacity({ ...list, values: [...new Set([...(list.values ?? []), ...values])] }, list.capacity ?? 0n);
+  const { capacity = 0n } = list;
+  const listed = new Set(list.values);
+  const limit = Math.max(listed.size, Number(capacity));
+  return { ...list, capacity, values: [...new Set([...listed, ...values])].slice(0, limit) };
 }
 
 /** Removes every occurrence of the values; those that are not there are ignored. */
