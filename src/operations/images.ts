@@ -1,12 +1,15 @@
-import type { FleetSpec } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
 import type { Container } from "#api/core/pod.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { objectKey } from "#api/meta/object.ts";
 import { isAlreadyExists, isConflict, unlessNotFound } from "#api/meta/status.ts";
 import {
   IMAGE_MAP_NAME,
   IMAGE_MAP_NAMESPACE,
+  type ImageCommand,
   type ImageMap,
   imageMapData,
+  mappedCommand,
   readImageMap,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
@@ -25,15 +28,25 @@ export function gameOf({ spec }: FleetSpec["template"]): Partial<Container> {
   return containers.find(({ name }) => name === spec.container) ?? containers[0] ?? {};
 }
 
+/** The mapping that a fleet's game starts with. */
+export const fleetMapping = (
+  map: ImageMap,
+  fleet: Fleet,
+  template: FleetSpec["template"] = fleet.spec.template,
+): ImageCommand | undefined => mappedCommand(map, gameOf(template).image ?? "", objectKey(fleet));
+
 export async function loadImages(client: Client): Promise<ImageMap> {
   return readImageMap(await storedMap(client));
 }
 
 /** Updates the image map, retrying on conflict. */
-export async function changeImages(client: Client, change: (map: ImageMap) => ImageMap): Promise<void> {
+export async function changeImages(
+  client: Client,
+  change: (map: ImageMap) => ImageMap | Promise<ImageMap>,
+): Promise<void> {
   for (;;) {
     const stored = await storedMap(client);
-    const data = imageMapData(change(readImageMap(stored)));
+    const data = imageMapData(await change(readImageMap(stored)));
     try {
       if (stored) await client.update(CONFIG_MAPS, { ...stored, data } as typeof stored);
       else {

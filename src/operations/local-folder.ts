@@ -3,7 +3,7 @@ import { realpathSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
-import type { KubeObject } from "#api/meta/object.ts";
+import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { StatusError } from "#api/meta/status.ts";
 import {
   type ImageCommand,
@@ -12,6 +12,7 @@ import {
   LOCAL_FOLDER_ANNOTATION,
   mappedCommand,
   recordedBuild,
+  sourceFolder,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
@@ -19,10 +20,19 @@ import { isProgramPath, programFile } from "#runtime/program-path.ts";
 import { type Applied, applyManifest } from "./apply.ts";
 import { isKind } from "./apply-batch.ts";
 import { buildFiles, changedFiles, readBuild, statOf } from "./builds.ts";
-import { changeImages, gameOf, loadImages } from "./images.ts";
+import { StadionError } from "./errors.ts";
+import {
+  type Assigned,
+  type Assignment,
+  assignMapping,
+  mappingInUse,
+  previewMapping,
+  unassignMapping,
+} from "./fleet-mappings.ts";
+import { fleetMapping, gameOf, loadImages } from "./images.ts";
 import { SOURCES } from "./manifest-errors/source.ts";
 import { Resources } from "./resources.ts";
-import { asksForCopy, mapSnapshot, releasedSnapshot } from "./snapshots/manifest.ts";
+import { asksForCopy, releasedSnapshot, snapshotMapping } from "./snapshots/manifest.ts";
 
 export type FolderMapping = Required<Pick<ImageCommand, "command" | "cwd" | "build">> & Pick<ImageCommand, "snapshot">;
 
@@ -50,9 +60,7 @@ export function rebuildNotes(running: ImageCommand | undefined, next: FolderMapp
 export async function folderNotes(client: Client, applied: Applied): Promise<string[]> {
   const [fleet, before] = [applied.object as unknown as Fleet, applied.before as Fleet | undefined];
   const images = await loadImages(client);
-  const [now, earlier] = [fleet, before].map(
-    (each) => each && mappedCommand(images, gameOf(each.spec.template).image ?? ""),
-  );
+  const [now, earlier] = [fleet, before].map((each) => each && fleetMapping(images, each));
   const { name } = fleet.metadata;
   if (now?.snapshot) return earlier?.snapshot ? [] : copyNotes(name ?? "", now.snapshot.source);
   if (!now?.cwd) return [];
@@ -78,6 +86,8 @@ interface MapOptions {
   readonly noted?: (note: string) => void;
   /** Rejects if the cluster cannot run a copied build. */
   readonly beforeCopy?: () => Promise<void>;
+  /** Rejects if the cluster cannot run one image from two folders. `conflict` says which fleet has the other. */
+  readonly beforeSecondFolder?: (conflict: string) => Promise<void>;
   readonly signal?: AbortSignal;
 }
 
@@ -87,11 +97,13 @@ export async function mapLocalFolder(
   manifest: KubeObject,
   options: MapOptions,
 ): Promise<string | undefined> {
-  const { namespace, dryRun, warned, noted } = options;
+  const { namespace, dryRun, warned } = options;
   if (!isKind(manifest, FLEETS)) return undefined;
   const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
   const isCopied = asksForCopy(manifest);
-  if (typeof folder !== "string") return undefined;
+  const images = await loadImages(client);
+  const stated = objectKey({ metadata: { namespace, ...manifest.metadata } });
+  if (typeof folder !== "string" && !Object.values(images).some(({ fleets }) => fleets?.[stated])) return undefined;
   // A rejected fleet must change no mapping. The caller's own attempt reports the error.
   const preview = await applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch(
     (error: unknown) => {
@@ -99,51 +111,119 @@ export async function mapLocalFolder(
     },
   );
   if (!preview) return undefined;
-  const game = gameOf((preview.object as unknown as Fleet).spec.template);
+  const [next, before] = [preview.object as unknown as Fleet, preview.before as Fleet | undefined];
+  const [fleet, game] = [objectKey(next), gameOf(next.spec.template)];
   const { image = "", command = [], args = [] } = game;
-  const images = await loadImages(client);
+  if (typeof folder !== "string") {
+    // The annotation stays if another tool has set it.
+    if (!dryRun && !next.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION]) await unassignMapping(client, image, fleet);
+    return undefined;
+  }
   const mapped = mappedCommand(images, image);
   if (mapped && !isFromManifest(mapped)) {
-    if (isCopied)
-      warned(
-        `Fleet "${manifest.metadata.name}": ${LOCAL_COPY_ANNOTATION} is ignored, because ${image} has a mapping of its own`,
-      );
-    if (overrides([...command, ...args], mapped) && command.length > 0)
-      warned(
-        `Fleet "${manifest.metadata.name}" runs its container's command, and not ${mapped.command.join(" ")}, which ${image} is mapped to`,
-      );
+    warnOfOwnMapping(next, mapped, isCopied, warned);
     return undefined;
   }
   const file = fileOf(manifest);
   const cwd = resolve(dirname(file ?? "."), folder);
   const problem = problemOf(cwd, command[0]);
   const released = await releasedSnapshot(client, image, mapped, isCopied);
-  const before = preview.before as Fleet | undefined;
-  const running = before && mappedCommand(images, gameOf(before.spec.template).image ?? "");
+  const running = before && fleetMapping(images, before);
+  const target = { image, fleet, isNamed: manifest.metadata.name !== undefined };
   if (isCopied) {
     await options.beforeCopy?.();
-    await mapSnapshot(
-      client,
-      { game, folder: cwd, problem, released, fleet: before, running },
-      { ...options, dataDir, manifest: file },
-    );
+    const inUse = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
+    const copied = { game, folder: cwd, problem, released: inUse?.snapshot, fleet: before, running };
+    const taken = await snapshotMapping(copied, { ...options, dataDir, manifest: file });
+    const mapping = taken?.mapping ?? (inUse && declaredIn(cwd, inUse));
+    if (mapping) await assign(client, { ...target, mapping, keep: taken?.keep }, options);
     return image;
   }
+  const own = fleetMapping(images, next);
   if (problem) {
-    warned(`Fleet "${manifest.metadata.name}": ${LOCAL_FOLDER_ANNOTATION} is ignored, because ${problem}`);
+    ignoreFolder(next, { cwd, problem, running, own }, warned);
     return undefined;
   }
-  if (mapped && !mapped.snapshot && mapped.cwd !== cwd)
-    warned(`new servers of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
-  const mapping = await folderMapping(cwd, [...command, ...args], command.slice(0, 1));
-  if (running && changedFiles(recordedBuild(mapped), mapping.build).length > 0)
+  const { build } = await folderMapping(cwd, [...command, ...args], []);
+  const mapping = { command: command.slice(0, 1), cwd, appliedBuild: build, fromManifest: true };
+  const { apart, moved } = await assign(client, { ...target, mapping }, options);
+  const left = before && gameOf(before.spec.template).image === image ? own : apart.size === 0 ? mapped : undefined;
+  warnOfMove({ image, cwd, from: left?.snapshot ? undefined : left?.cwd, moved }, warned);
+  if (running && changedFiles(recordedBuild(own), build).length > 0)
     warned(
       `the files of image ${image} have changed since it was last applied. Give each build its own tag and folder`,
     );
-  else for (const note of rebuildNotes(running, mapping)) noted?.(note);
-  const stored = { command: mapping.command, cwd, appliedBuild: mapping.build, fromManifest: true };
-  if (!dryRun) await changeImages(client, (map) => ({ ...map, [image]: stored }));
+  else for (const note of rebuildNotes(running, { ...mapping, build })) options.noted?.(note);
   return image;
+}
+
+const declaredIn = (folder: string, { folder: _, ...mapping }: ImageCommand): ImageCommand =>
+  sourceFolder(mapping) === folder ? mapping : { ...mapping, folder };
+
+/** Stores the mapping, and its snapshot with `keep`. Rejects with `StadionError` if its fleet would run another's files. */
+async function assign(
+  client: Client,
+  { isNamed, keep, ...assignment }: Assignment & { readonly isNamed: boolean; readonly keep?: () => Promise<void> },
+  { dryRun, beforeSecondFolder }: MapOptions,
+): Promise<Assigned> {
+  const assigned = await previewMapping(client, assignment);
+  const [other] = assigned.apart;
+  if (other) {
+    const conflict = `fleet ${other[0]} has image ${assignment.image} from ${sourceFolder(other[1])}`;
+    if (!isNamed && assigned.shared !== assignment.mapping)
+      throw new StadionError("Refused", `${conflict}. Give this fleet a name, or its image a new tag`);
+    await beforeSecondFolder?.(conflict);
+  }
+  if (dryRun) return assigned;
+  await keep?.();
+  await assignMapping(client, assignment);
+  return assigned;
+}
+
+type Warn = MapOptions["warned"];
+
+function warnOfOwnMapping(fleet: Fleet, mapped: ImageCommand, isCopied: boolean, warned: Warn): void {
+  const { image, command = [], args = [] } = gameOf(fleet.spec.template);
+  const subject = `Fleet "${fleet.metadata.name}"`;
+  if (isCopied) warned(`${subject}: ${LOCAL_COPY_ANNOTATION} is ignored, because ${image} has a mapping of its own`);
+  if (overrides([...command, ...args], mapped) && command.length > 0)
+    warned(`${subject} runs its container's command, and not ${mapped.command.join(" ")}, which ${image} is mapped to`);
+}
+
+interface BrokenFolder {
+  readonly cwd: string;
+  readonly problem: string;
+  /** The mappings of the fleet's image until now, and of its next one. */
+  readonly running: ImageCommand | undefined;
+  readonly own: ImageCommand | undefined;
+}
+
+/** Throws `StadionError` if the fleet would leave its folder for that of another manifest. */
+function ignoreFolder(fleet: Fleet, { cwd, problem, running, own }: BrokenFolder, warned: Warn): void {
+  const elsewhere = own && sourceFolder(own) !== cwd ? `, so its servers run the files of ${sourceFolder(own)}` : "";
+  if (elsewhere && running && sourceFolder(running) === cwd)
+    throw new StadionError(
+      "Refused",
+      `${problem}, and another manifest has mapped image ${gameOf(fleet.spec.template).image} to ${own && sourceFolder(own)}. Put the build in ${cwd} first`,
+    );
+  warned(`Fleet "${fleet.metadata.name}": ${LOCAL_FOLDER_ANNOTATION} is ignored, because ${problem}${elsewhere}`);
+}
+
+interface Move {
+  readonly image: string;
+  readonly cwd: string;
+  /** Where the applied fleet, or else the image, ran until now. */
+  readonly from: string | undefined;
+  /** The other fleets that change their folder. */
+  readonly moved: readonly string[];
+}
+
+function warnOfMove({ image, cwd, from = cwd, moved }: Move, warned: Warn): void {
+  if (from !== cwd) warned(`new servers of image ${image} start in ${cwd}, instead of ${from}`);
+  if (moved.length > 0)
+    warned(
+      `new servers of fleet ${moved.join(", ")} start in ${cwd} too. To keep a fleet elsewhere, apply it with its own ${LOCAL_FOLDER_ANNOTATION}`,
+    );
 }
 
 /** Whether the container's command can run here, and starts something other than the mapping does. */

@@ -3,17 +3,10 @@ import { resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import {
-  type Build,
-  type ImageMap,
-  mappedCommand,
-  recordedBuild,
-  type Snapshot,
-  wrapperArguments,
-} from "#api/stadion/image-map.ts";
+import { type Build, type ImageMap, recordedBuild, type Snapshot, wrapperArguments } from "#api/stadion/image-map.ts";
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
-import { gameOf, imagesOf } from "./images.ts";
+import { fleetMapping, gameOf, imagesOf } from "./images.ts";
 import { changedLinks } from "./snapshots/links.ts";
 import { originalCodeWarnings } from "./snapshots/original-code.ts";
 import { readSnapshot, snapshotsFolder } from "./snapshots/store.ts";
@@ -46,9 +39,8 @@ export async function lostBuild(
   target: Revision,
   dataDir: string | undefined,
 ): Promise<LostBuild | undefined> {
-  const { image = "", command = [], args = [] } = gameOf(target.template);
-  const mapped = mappedCommand(map, image);
-  const running = mappedCommand(map, gameOf(fleet.spec.template).image ?? "");
+  const { command = [], args = [] } = gameOf(target.template);
+  const [mapped, running] = [fleetMapping(map, fleet, target.template), fleetMapping(map, fleet)];
   if (mapped?.snapshot) {
     const copied = { ...target, snapshot: mapped.snapshot, command: [...mapped.command, ...command, ...args] };
     return dataDir === undefined ? undefined : snapshotProblem(copied, fleet, running?.snapshot, dataDir);
@@ -60,10 +52,10 @@ export async function lostBuild(
       message: `the build of revision ${target.number} is gone: new servers run whatever is now at ${files.join(", ")}`,
       needsForce: !mapped?.fromManifest,
     };
-  const start = startOf(map, target);
+  const start = startOf(map, fleet, target);
   if (!start || semanticEqual(target.template, fleet.spec.template)) return undefined;
   const later = [...revisions.filter(({ number }) => number > target.number), fleet.spec];
-  if (!later.some((each) => deepEqual(startOf(map, each), start))) return undefined;
+  if (!later.some((each) => deepEqual(startOf(map, fleet, each), start))) return undefined;
   return {
     message: `Stadion cannot restore the files of revision ${target.number}: a later revision has the same folder and command, so new servers run whatever is now in ${start.folder}`,
     needsForce: false,
@@ -111,10 +103,11 @@ async function snapshotProblem(
 /** Where and how a template's game starts. Undefined if its image is not mapped to a folder. */
 function startOf(
   map: ImageMap,
+  fleet: Fleet,
   { template }: Pick<Revision, "template">,
 ): { folder: string; words: string[] } | undefined {
-  const { image = "", command = [], args = [], env = [], workingDir = "." } = gameOf(template);
-  const mapped = mappedCommand(map, image);
+  const { command = [], args = [], env = [], workingDir = "." } = gameOf(template);
+  const mapped = fleetMapping(map, fleet, template);
   if (!mapped?.cwd) return undefined;
   const wrapped = wrapperArguments(mapped);
   const words = [...(wrapped?.slice(wrapped.indexOf("--") + 1) ?? mapped.command), ...command, ...args];

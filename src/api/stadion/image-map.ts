@@ -47,6 +47,21 @@ export interface ImageCommand {
   readonly fromManifest?: boolean;
   /** The same with a snapshot. It has its own key, so that the CLI of 0.6.0 leaves the mapping alone. */
   readonly copiedFromManifest?: boolean;
+  /** The folder that the manifest now declares, if the snapshot was taken from another. */
+  readonly folder?: string;
+  /** The mappings that single fleets use instead, by `NAMESPACE/NAME`. An agent of 0.8.0 or earlier ignores them. */
+  readonly fleets?: Readonly<Record<string, FleetMapping>>;
+}
+
+export interface FleetMapping {
+  readonly mapping: ImageCommand;
+  /** When `apply` stored it for this fleet, in milliseconds since the epoch. 0 if it was stored when another fleet was applied. */
+  readonly appliedAt: number;
+}
+
+/** What a fleet, given as `NAMESPACE/NAME`, gets from an image's mapping. */
+export function mappingOf({ fleets, ...shared }: ImageCommand, fleet?: string): ImageCommand {
+  return (fleet !== undefined && fleets?.[fleet]?.mapping) || shared;
 }
 
 export const isFromManifest = (mapping: ImageCommand): boolean =>
@@ -60,6 +75,9 @@ export const recordedBuild = (mapping: ImageCommand | undefined): Build =>
 
 /** The user's folder that a mapping runs, or has copied. */
 export const sourceFolder = ({ snapshot, cwd }: ImageCommand): string | undefined => snapshot?.source ?? cwd;
+
+/** The folder that the manifest of a mapping declares. */
+export const declaredFolder = (mapping: ImageCommand): string | undefined => mapping.folder ?? sourceFolder(mapping);
 
 /** Reads the map; entries that are not commands are left out. */
 export function readImageMap(configMap: KubeObject | undefined): ImageMap {
@@ -82,6 +100,9 @@ function isImageCommand(value: unknown): value is ImageCommand {
   return (
     value.command.every((each) => typeof each === "string") &&
     (value.cwd === undefined || typeof value.cwd === "string") &&
+    (value.fleets === undefined ||
+      (isJsonObject(value.fleets) &&
+        Object.values(value.fleets).every((entry) => isJsonObject(entry) && isImageCommand(entry.mapping)))) &&
     (value.snapshot === undefined ||
       (isJsonObject(value.snapshot) && typeof value.snapshot.id === "string" && SNAPSHOT_ID.test(value.snapshot.id)))
   );
@@ -104,10 +125,15 @@ export const RUN_IMAGE_PREFIX = "stadion.local/";
 
 export const isBuiltInImage = (image: string): boolean => SIMPLE_GAME_SERVER.test(image);
 
-/** Looks an image up by its exact name, then by its name without a tag. The user's own mappings come first. */
-export function mappedCommand(map: ImageMap, image: string): ImageCommand | undefined {
+/**
+ * Looks an image up by its exact name, then by its name without a tag. The user's own mappings come first.
+ *
+ * @param fleet as `NAMESPACE/NAME`
+ */
+export function mappedCommand(map: ImageMap, image: string, fleet?: string): ImageCommand | undefined {
   const found = [image, withoutTag(image)].flatMap((name) => (Object.hasOwn(map, name) && map[name]) || []);
-  return found.find((mapping) => !isFromManifest(mapping)) ?? found[0];
+  const chosen = found.find((mapping) => !isFromManifest(mapping)) ?? found[0];
+  return chosen && mappingOf(chosen, fleet);
 }
 
 /**

@@ -7,6 +7,7 @@ import { isBuiltInImage, mappedCommand } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Applied } from "#operations/apply.ts";
 import { ApplyBatch, isKind } from "#operations/apply-batch.ts";
+import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
 import { imagesOf, loadImages } from "#operations/images.ts";
 import { folderNotes, mapLocalFolder } from "#operations/local-folder.ts";
@@ -70,6 +71,7 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
     warned,
     noted,
     beforeCopy: () => requireCopyingAgent(session),
+    beforeSecondFolder: (conflict: string) => requireSeparatingAgent(session, conflict),
     signal: session.interrupted,
   };
   const images = new Set<string>();
@@ -99,6 +101,19 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
     },
   });
   if (images.size > 0) await warnOfUnmapped(session, connection.client, images);
+}
+
+/** Throws `StadionError` unless the running node agent can start one image from two folders. */
+async function requireSeparatingAgent({ agent, commandPrefix }: Session, conflict: string): Promise<void> {
+  const identity = await agent.identity().catch((cause: unknown) => {
+    const message = `${conflict}, and the node agent does not say whether it can keep two folders apart. Try again`;
+    throw new StadionError("Refused", message, { cause });
+  });
+  if (identity && !identity.separatesFolders)
+    throw new StadionError(
+      "Refused",
+      `${conflict}, and the running node agent (${identity.version}) cannot keep two folders apart. Give this fleet's image a new tag. Or restart the cluster with this version, and wait until "${commandPrefix} status" shows no pending upgrade`,
+    );
 }
 
 async function warnOfUnmapped(

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { escapeDollars } from "#api/core/variables.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { StadionError } from "#operations/errors.ts";
+import { withDifferingEntries } from "#operations/fleet-mappings.ts";
 import { shellWord, stadionAt } from "#operations/hints.ts";
 import { changeImages, loadImages } from "#operations/images.ts";
 import { imageName, readableBy } from "../arguments.ts";
@@ -45,7 +46,7 @@ Put -- before the command, and quote $(PORT) so that the shell does not expand i
     .addHelpText("after", "\nExamples:\n  npx stadion images list\n  npx stadion images list -o yaml")
     .action(async ({ output }: { output: OutputFormat }) => {
       await using connection = session.connect();
-      const map = await imagesInUse(connection.client);
+      const map = withDifferingEntries(await imagesInUse(connection.client));
       if (output === "json" || output === "yaml")
         session.terminal.out(await formatted(map as unknown as Parameters<typeof formatted>[0], output));
       else if (Object.keys(map).length === 0)

@@ -48,6 +48,8 @@ export interface AgentIdentity {
   readonly stopping?: true;
   /** Agents of 0.6.0 and earlier cannot start a copied build, and omit this. */
   readonly copiesBuilds?: true;
+  /** Agents of 0.8.0 and earlier run an image from the same folder for every fleet, and omit this. */
+  readonly separatesFolders?: true;
 }
 
 export interface ContainerInfo {

@@ -168,6 +168,7 @@ class ProcessNodeAgent implements NodeAgent {
         settings,
         startedAt,
         copiesBuilds: true,
+        separatesFolders: true,
         ready: this.#isReady && this.#hears,
         ...(this.#isStoppingPods && { stopping: true }),
       }),

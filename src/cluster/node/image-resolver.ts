@@ -1,3 +1,5 @@
+import type { Pod } from "#api/core/pod.ts";
+
 /** The local command that an image name maps to. The image's file system is not used. */
 export interface ImageCommand {
   /**
@@ -14,8 +16,8 @@ export interface ImageCommand {
 }
 
 export interface ImageResolver {
-  /** Resolves to `undefined` if the image is not mapped. */
-  resolve(image: string): Promise<ImageCommand | undefined> | ImageCommand | undefined;
+  /** Resolves to `undefined` if the image is not mapped. The result may depend on the Pod. After a rejection, the start is retried. */
+  resolve(image: string, pod?: Pod): Promise<ImageCommand | undefined> | ImageCommand | undefined;
   /** The start of a `stadion` command for this cluster, for messages. */
   readonly commandPrefix?: string;
   /** Subscribes to mapping changes. Returns a function that unsubscribes. */

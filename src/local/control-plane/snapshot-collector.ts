@@ -1,10 +1,10 @@
 /** Deletes the snapshots of copied builds that no fleet, revision or server uses any more. */
 
-import { mappedCommand } from "#api/stadion/image-map.ts";
+import { mappedCommand, mappingOf } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { loadImages } from "#operations/images.ts";
 import { pruneSnapshots } from "#operations/snapshots/prune.ts";
-import { serverImages, usedImages } from "#operations/used-images.ts";
+import { fleetUses, serverUses } from "#operations/used-images.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -36,14 +36,18 @@ export const collectSnapshots = (dataDir: string, client: Client, now: number): 
 
 async function usesOf(client: Client, ids: readonly string[]): Promise<Map<string, boolean>> {
   const map = await loadImages(client);
-  const mapped = new Set(Object.values(map).map(({ snapshot }) => snapshot?.id));
+  const mappings = Object.values(map).flatMap((shared) => [
+    shared,
+    ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping),
+  ]);
+  const mapped = new Set(mappings.map(({ snapshot }) => snapshot?.id));
   const uses = new Map(ids.filter((id) => mapped.has(id)).map((id) => [id, false]));
   // Servers are many, and rarely need to be read.
-  for (const read of [usedImages, serverImages]) {
+  for (const read of [async () => (await fleetUses(client)).uses, () => serverUses(client)]) {
     if (uses.values().every(Boolean)) break;
     // A user's mapping can hide that of a manifest, until it is removed.
-    for (const image of await read(client))
-      for (const mapping of [map[image], mappedCommand(map, image)])
+    for (const { image, fleet } of await read())
+      for (const mapping of [map[image], map[image] && mappingOf(map[image], fleet), mappedCommand(map, image, fleet)])
         if (mapping?.snapshot) uses.set(mapping.snapshot.id, true);
   }
   return uses;

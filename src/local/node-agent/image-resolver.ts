@@ -1,3 +1,6 @@
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isGameServerPod } from "#api/agones/gameserver/predicates.ts";
+import type { Pod } from "#api/core/pod.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import {
@@ -15,6 +18,7 @@ import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { shellWord } from "#operations/hints.ts";
 import { snapshotFolder } from "#operations/snapshots/store.ts";
+import { fleetKeyOf } from "#operations/used-images.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -32,6 +36,8 @@ export function clusterImages(options: {
   wrapper: string;
   /** If set, the simple game server listens on all interfaces instead of loopback. */
   nodeAddress: string | undefined;
+  /** Tells which fleet a Pod belongs to. */
+  serverOf?: (pod: Pod) => Promise<GameServer | undefined>;
   clock: Clock;
   log: Logger;
 }): ImageResolver & { readonly runnable: Required<Runnable> } {
@@ -57,8 +63,15 @@ export function clusterImages(options: {
     command: [process.execPath, simpleGameServer],
     ...(nodeAddress && { env: { LISTEN_ADDRESS: nodeAddress.includes(":") ? "::" : "0.0.0.0" } }),
   };
-  const resolve = (image: string): ImageCommand | undefined => {
-    const mapped = mappedCommand(map, image);
+  const fleetOf = async (pod: Pod): Promise<string | undefined> => {
+    const server = await options.serverOf?.(pod);
+    // The image's own mapping may be that of another fleet.
+    if (!server && isGameServerPod(pod)) throw new Error("the Pod's game server was not found");
+    return server && fleetKeyOf(server);
+  };
+  const resolve = async (image: string, pod?: Pod): Promise<ImageCommand | undefined> => {
+    const fleet = pod && map[image]?.fleets ? await fleetOf(pod) : undefined;
+    const mapped = mappedCommand(map, image, fleet);
     if (!mapped) return isBuiltInImage(image) ? builtIn : undefined;
     const args = image.startsWith(RUN_IMAGE_PREFIX) && wrapperArguments(mapped);
     const command = args ? [...[process.execPath, wrapper].map(escapeDollars), ...args] : mapped.command;

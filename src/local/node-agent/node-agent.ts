@@ -27,7 +27,7 @@ import { followDevelopmentServers } from "./development-servers.ts";
 import { clusterImages } from "./image-resolver.ts";
 import { matchFacts } from "./match-facts.ts";
 import { describeNode, type NodeSettings } from "./node-settings.ts";
-import { gameServerPortEnvironment } from "./port-environment.ts";
+import { gameServerPortEnvironment, serverOf } from "./port-environment.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
 import { serverFacts } from "./server-facts.ts";
 
@@ -98,6 +98,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     simpleGameServer: installation.simpleGameServer,
     wrapper: installation.wrapper,
     nodeAddress: config.nodeAddress,
+    serverOf: (pod) => serverOf(pod, gameServers.lister, client),
     clock,
     log,
   });

@@ -9,20 +9,28 @@ import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Lister } from "#kube/runtime/informer.ts";
 
+type Servers = Pick<Lister<GameServer>, "get">;
+
+/** The GameServer that has the Pod's name. Reads from the API if the cache lags behind the Pod, and rejects if that fails. */
+export async function serverOf(
+  pod: Pod,
+  servers: Servers,
+  reader: Pick<Reader, "get">,
+): Promise<GameServer | undefined> {
+  const cached = servers.get(objectKey(pod));
+  if (cached && isControlledBy(pod, cached) && cached.status?.state !== "PortAllocation") return cached;
+  if (!isGameServerPod(pod)) return undefined;
+  const { namespace = "", name = "" } = pod.metadata;
+  return unlessNotFound(reader.get(GAMESERVERS, namespace, name));
+}
+
 /**
- * Provides `STADION_PORT_<NAME>` from the GameServer, since the Pod's ports have no names. Reads from the API if the cache lags
- * behind the Pod, and rejects if that fails, because variables cannot be set later.
+ * Provides `STADION_PORT_<NAME>` from the GameServer, since the Pod's ports have no names. Rejects if that cannot be read, because
+ * variables cannot be set later.
  */
-export function gameServerPortEnvironment(servers: Pick<Lister<GameServer>, "get">, reader: Pick<Reader, "get">) {
-  const serverOf = async (pod: Pod): Promise<GameServer | undefined> => {
-    const cached = servers.get(objectKey(pod));
-    if (cached && isControlledBy(pod, cached) && cached.status?.state !== "PortAllocation") return cached;
-    if (!isGameServerPod(pod)) return undefined;
-    const { namespace = "", name = "" } = pod.metadata;
-    return unlessNotFound(reader.get(GAMESERVERS, namespace, name));
-  };
+export function gameServerPortEnvironment(servers: Servers, reader: Pick<Reader, "get">) {
   return async (pod: Pod, { name, ports: declared = [] }: Container): Promise<Readonly<Record<string, string>>> => {
-    const server = await serverOf(pod);
+    const server = await serverOf(pod, servers, reader);
     if (!server || !isControlledBy(pod, server)) return {};
     // The GameServer's TCPUDP ports are split only after its Pod is created.
     const ports = expandStaticPorts(server.spec.ports ?? []);

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { LOCAL_COPY_ANNOTATION, LOCAL_FOLDER_ANNOTATION, SNAPSHOT_CWD, type Snapshot } from "#api/stadion/image-map.ts";
-import { loadImages } from "../images.ts";
-import { asksForCopy, mapSnapshot, releasedSnapshot } from "./manifest.ts";
+import { changeImages, loadImages } from "../images.ts";
+import { asksForCopy, releasedSnapshot, snapshotMapping } from "./manifest.ts";
 import { hasSnapshot, snapshotsFolder } from "./store.ts";
-import { addFiles, folderWith, limitRoom } from "./testing/folders.ts";
+import { addFiles, folderWith } from "./testing/folders.ts";
 import { stubCluster } from "./testing/stub-cluster.ts";
 
 const OTHER = { other: { command: ["other"] } };
@@ -17,13 +17,16 @@ function setUp() {
   const [folder, dataDir] = [join(home, "build"), join(home, "data")];
   const { client } = stubCluster(OTHER);
   const warnings: string[] = [];
-  const apply = async ({ game, ...rest }: Partial<Parameters<typeof mapSnapshot>[1]> = {}, dryRun = false) => {
+  const apply = async ({ game, ...rest }: Partial<Parameters<typeof snapshotMapping>[0]> = {}, dryRun = false) => {
     const nothing = { problem: undefined, released: undefined, fleet: undefined, running: undefined };
-    await mapSnapshot(
-      client,
+    const taken = await snapshotMapping(
       { ...nothing, folder, game: { image: "arena:1", command: ["./game", "-v"], ...game }, ...rest },
-      { dataDir, dryRun, warned: (warning) => warnings.push(warning) },
+      { dataDir, warned: (warning) => warnings.push(warning) },
     );
+    if (taken && !dryRun) {
+      await taken.keep();
+      await changeImages(client, (map) => ({ ...map, "arena:1": taken.mapping }));
+    }
     return (await loadImages(client))["arena:1"]?.snapshot as Snapshot;
   };
   const loseSnapshots = () => rmSync(snapshotsFolder(dataDir), { recursive: true });
@@ -61,13 +64,6 @@ test("the image is mapped beside the others, so that an older agent starts nothi
     ...OTHER,
     "arena:1": { command: ["./game"], cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true },
   });
-});
-
-test("a snapshot that cannot be stored is not mapped", async () => {
-  const { client, apply } = setUp();
-  limitRoom(() => 0);
-  await expect(apply()).rejects.toThrow("the disk is too full");
-  expect(await loadImages(client)).toEqual(OTHER);
 });
 
 test("a path that leaves the copy is refused in every field", async () => {

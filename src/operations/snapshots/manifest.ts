@@ -1,4 +1,4 @@
-/** Copied builds for `apply`. While a fleet or revision uses an image, its tag stands for one snapshot. */
+/** Copied builds for `apply`. While a fleet or revision uses an image, its tag stands for one snapshot of each folder. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Container } from "#api/core/pod.ts";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -11,7 +11,6 @@ import {
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
-import { changeImages } from "../images.ts";
 import { usedImages } from "../used-images.ts";
 import { checkRelease } from "./check-release.ts";
 import { pathProblem, variableWarnings } from "./paths.ts";
@@ -59,9 +58,14 @@ interface CopiedGame {
   readonly running: ImageCommand | undefined;
 }
 
-/** Maps the game's image to a snapshot of the folder, unless it has one. Throws `StadionError` if no server could start. */
-export async function mapSnapshot(
-  client: Client,
+interface SnapshotMapping {
+  readonly mapping: ImageCommand;
+  /** Stores its snapshot. */
+  readonly keep: () => Promise<void>;
+}
+
+/** A mapping to a snapshot of the folder, unless the released one stays. Throws `StadionError` if no server could start. */
+export async function snapshotMapping(
   {
     game: { image = "", command = [], args = [], workingDir, env },
     folder,
@@ -70,20 +74,19 @@ export async function mapSnapshot(
     fleet,
     running,
   }: CopiedGame,
-  options: ScanOptions & { readonly dryRun?: boolean; readonly warned: (warning: string) => void },
-): Promise<void> {
+  options: ScanOptions & { readonly warned: (warning: string) => void },
+): Promise<SnapshotMapping | undefined> {
   const badPath = pathProblem(folder, [...command, ...args], env, workingDir);
   if (badPath) throw refused(badPath);
   for (const warning of variableWarnings(folder, env)) options.warned(warning);
   const isKept = released && hasSnapshot(options.dataDir, released);
-  if (problem && isKept) return options.warned(`image ${image} keeps its snapshot, although ${problem}`);
+  if (problem && isKept) return void options.warned(`image ${image} keeps its snapshot, although ${problem}`);
   if (problem) throw refused(`cannot copy the build of image ${image}, because ${problem}`);
   const build = await scanBuild(folder, options);
-  const { snapshot, keep } = build;
-  if (released && released.id !== snapshot.id) {
+  if (released && released.id !== build.snapshot.id) {
     const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
     if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
-    return options.warned(`image ${image} keeps its snapshot, although ${change}`);
+    return void options.warned(`image ${image} keeps its snapshot, although ${change}`);
   }
   const release = {
     dataDir: options.dataDir,
@@ -93,8 +96,9 @@ export async function mapSnapshot(
     withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
   };
   for (const warning of await checkRelease(build, release)) options.warned(warning);
-  if (options.dryRun) return;
-  await keep();
+  // A linked folder may be away while another fleet with this snapshot is applied.
+  const links = [...new Set([...(released?.links ?? []), ...(build.snapshot.links ?? [])])];
+  const snapshot = { ...build.snapshot, links };
   const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };
-  await changeImages(client, (map) => ({ ...map, [image]: mapping }));
+  return { mapping, keep: build.keep };
 }

@@ -68,7 +68,7 @@ class ProcessRuntime implements ContainerRuntime {
   async start(request: StartRequest): Promise<StartResult> {
     const { image = "" } = request.container;
     const { images } = this.#options;
-    const command = await images.resolve(image);
+    const command = await images.resolve(image, request.pod);
     if (!command)
       return { kind: "waiting", reason: "ErrImagePull", message: unmappedImage(image, images.commandPrefix) };
     try {
