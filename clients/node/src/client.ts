@@ -1,21 +1,30 @@
 import { isIPv4 } from "node:net";
 import { Call, type CallContext, MAX_LOADS, type Trail } from "./call.ts";
 import { type CredentialOptions, Credentials } from "./credentials.ts";
+import { EndWatch } from "./end-watch.ts";
 import { Endpoint } from "./endpoint.ts";
 import { AllocatorError, MatchNotFoundError, UnavailableError } from "./errors.ts";
+import { join } from "./join-call.ts";
 import { type Answer, askClusters, askForMatch, type Question } from "./match-call.ts";
+import { askForPage } from "./match-page.ts";
 import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
-import { check, identityOf, type Plan, refuseUnknown, toPlan } from "./request.ts";
+import { check, checkSeats, identityOf, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
 import { RetryBudget } from "./retry-budget.ts";
 import type {
   AllocateRequest,
   Allocation,
   CallOptions,
+  EndedMatch,
+  EndedMatchesOptions,
   EndResult,
+  JoinRequest,
   ListMatchesRequest,
   Match,
   MatchName,
+  MatchPage,
+  MatchPageRequest,
+  OpenMatches,
 } from "./types.ts";
 
 const MAX_TIMEOUT_MS = 86_400_000;
@@ -43,7 +52,9 @@ export class AllocatorClient {
   readonly #matchBudget = new RetryBudget();
   /** Where recent matches got their servers, or may have, oldest first. Starting elsewhere, a repeat could take a second one. */
   readonly #matches = new Map<string, Trail>();
+  readonly #watches = new Set<EndWatch>();
   #hasWarned = false;
+  #isClosed = false;
 
   /** Throws `InvalidRequestError` for bad options. It does not connect yet. */
   constructor(options: ClientOptions) {
@@ -114,6 +125,16 @@ export class AllocatorClient {
     return toMatch(body, match.namespace || this.#namespace, endpoint.url);
   }
 
+  /**
+   * Holds seats in one running match, for all the players or none. Rejects with `NoServerError` if it cannot take them, and
+   * otherwise like `confirm`.
+   */
+  async joinMatch(match: MatchName, request: JoinRequest): Promise<Match> {
+    const { timeoutMs, signal, ...seats } = request ?? {};
+    const { body, endpoint } = await this.#ask("join", match, { timeoutMs, signal }, checkSeats(seats));
+    return toMatch(body, match.namespace || this.#namespace, endpoint.url);
+  }
+
   /** Shuts a match's server down, unless it hosts other matches too. Needs the permission `end`. */
   async endMatch(match: MatchName, options: CallOptions = {}): Promise<EndResult> {
     return (await this.#ask("end", match, options)).body.result ?? "NotFound";
@@ -122,7 +143,7 @@ export class AllocatorClient {
   /** The matches that have not ended. If a cluster fails, it throws after the matches of the others. Needs the permission `read`. */
   async *listMatches(request: ListMatchesRequest = {}): AsyncGenerator<Match, void, undefined> {
     const filter = toListRequest(request, this.#namespace);
-    const clusters = this.#sameCluster ? [this.#endpoints] : this.#endpoints.map((each) => [each]);
+    const clusters = this.#clusters;
     // Clusters with policies also list each other's matches.
     const seen = new Set<string>();
     let failure: AllocatorError | undefined;
@@ -160,9 +181,47 @@ export class AllocatorClient {
     if (failure) throw failure;
   }
 
-  /** Closes the connections. Calls in progress finish first. */
+  /** One page of `listMatches`. It rejects only if no cluster responds. */
+  async listMatchesPage(request: MatchPageRequest = {}): Promise<MatchPage> {
+    const { pageToken, ...filter } = request;
+    return askForPage(
+      { ...toListRequest(filter, this.#namespace), pageToken },
+      this.#clusters.map((endpoints) => this.#context(endpoints, true, request)),
+    );
+  }
+
+  /**
+   * The ends of the matches that `open` returns. It calls `open` twice a second, and repeats an end until its match is left out.
+   * It throws only if every URL refuses the credentials, or has lacked this call for five minutes. Needs the permission `read`.
+   */
+  async *endedMatches(
+    open: OpenMatches,
+    options: EndedMatchesOptions = {},
+  ): AsyncGenerator<EndedMatch, void, undefined> {
+    const { onError, timeoutMs: _timeoutMs, signal: _signal, ...unknown } = options;
+    refuseUnknown(unknown, "the options");
+    check(typeof open === "function", "endedMatches needs a function that returns the open matches");
+    if (this.#isClosed) return;
+    const context = this.#context(this.#endpoints, this.#sameCluster, options);
+    const watch = new EndWatch(open, this.#namespace, context, onError);
+    this.#watches.add(watch);
+    try {
+      yield* watch.run();
+    } finally {
+      this.#watches.delete(watch);
+    }
+  }
+
+  /** Closes the connections, and ends the loops of `endedMatches`. Other calls in progress finish first. */
   close(): void {
+    this.#isClosed = true;
+    for (const watch of this.#watches) watch.stop();
     for (const endpoint of this.#endpoints) endpoint.close();
+  }
+
+  /** The endpoints of each cluster. */
+  get #clusters(): readonly (readonly Endpoint[])[] {
+    return this.#sameCluster ? [this.#endpoints] : this.#endpoints.map((each) => [each]);
   }
 
   /** For a world without a region, to which another cluster would give a second server. */
@@ -183,7 +242,7 @@ export class AllocatorClient {
       this.#matches.delete(this.#matches.keys().next().value ?? "");
   }
 
-  #ask(method: Question["method"], match: MatchName, options: CallOptions): Promise<Answer> {
+  #ask(method: Question["method"], match: MatchName, options: CallOptions, seats?: object): Promise<Answer> {
     const body = toMatchRequest(match, this.#namespace);
     const isExact = Boolean(match.matchUid);
     const sameCluster = this.#sameCluster || Boolean(match.world && match.region);
@@ -194,7 +253,9 @@ export class AllocatorClient {
     const namesServer = isExact || Boolean(match.name);
     const identity = identityOf(match.namespace || this.#namespace, match.fleet, match.matchId);
     const own = namesServer || match.world || match.region ? undefined : this.#matches.get(identity)?.server;
-    return askForMatch({ method, body, isExact: namesServer }, this.#context(endpoints, sameCluster, options), own);
+    const question = { method, body, isExact: namesServer };
+    const context = this.#context(endpoints, sameCluster, options);
+    return seats ? join(question, seats, context, own) : askForMatch(question, context, own);
   }
 
   #context(endpoints: readonly Endpoint[], sameCluster: boolean, options: CallOptions, extraMs = 0): CallContext {

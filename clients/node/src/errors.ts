@@ -29,7 +29,7 @@ export class AllocatorError extends Error {
   }
 }
 
-/** No server matches or loads in time, or the world does not exist or cannot take the players. */
+/** No server matches or loads in time, the world does not exist, or the world or match cannot take the players. */
 export class NoServerError extends AllocatorError {
   override readonly name = "NoServerError";
 }
@@ -59,7 +59,7 @@ export class OutcomeUnknownError extends AllocatorError {
   override readonly name = "OutcomeUnknownError";
 }
 
-/** A confirmation came too late, or the match was ended while it loaded. */
+/** A confirmation or a join came too late, or the match was ended while it loaded. */
 export class ServerEndedError extends AllocatorError {
   override readonly name = "ServerEndedError";
 }

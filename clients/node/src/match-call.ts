@@ -25,7 +25,7 @@ import { type Body, toError } from "./response.ts";
 import { TransportError } from "./transport.ts";
 
 export interface Question {
-  readonly method: "get" | "list" | "confirm" | "end" | "resolve";
+  readonly method: "get" | "list" | "confirm" | "end" | "resolve" | "join" | "check";
   readonly body: object;
   /** Only one cluster can have the match. */
   readonly isExact?: boolean;
@@ -52,7 +52,20 @@ const PRECEDENCE = [
   InvalidRequestError,
 ];
 /** Without this field, a response with the status 200 is not the allocator's. */
-const PROOF = { get: "state", list: "matches", confirm: "gameServerName", end: "result", resolve: "state" } as const;
+const PROOF = {
+  get: "state",
+  list: "matches",
+  confirm: "gameServerName",
+  end: "result",
+  resolve: "state",
+  join: "gameServerName",
+  check: "ended",
+} as const;
+/** The feature that a call needs beyond `matches`, and what an allocator without it cannot do. */
+const NEEDS: Partial<Record<Question["method"], readonly [feature: string, effect: string]>> = {
+  join: ["match-join", "cannot join matches"],
+  check: ["match-check", "cannot report ended matches"],
+};
 
 const RANK = { unknown: 0, ended: 1, running: 2 };
 
@@ -74,8 +87,12 @@ const isFound = ({ body }: Answer): boolean =>
   rankOf(body) === RANK.running ||
   (body.result === "AlreadyEnded" && ["MatchEnded", "Completed"].includes(body.endReason ?? ""));
 
-const isOutage = (outcome: unknown): boolean =>
+export const isOutage = (outcome: unknown): boolean =>
   outcome instanceof AllocatorError && isOneOf(outcome, UnavailableError, OutcomeUnknownError, OverloadedError);
+
+/** With a reason, the allocator has responded, and the failure is behind it. */
+export const isUnreachable = (outcome: unknown): boolean =>
+  (outcome instanceof UnavailableError || outcome instanceof OutcomeUnknownError) && !outcome.reason;
 
 const isShared = (error: unknown): boolean => error instanceof AllocatorError && error.reason === "SERVER_SHARED";
 
@@ -85,7 +102,11 @@ const hasNoCurrent = (error: AllocatorError): boolean =>
 const isElsewhere = (error: AllocatorError): boolean =>
   error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
 
-const asksAll = ({ isExact }: Question, { sameCluster, endpoints }: CallContext): boolean =>
+/** The error that keeps a match from being called unknown. */
+export const doubtAmong = (errors: readonly AllocatorError[]): AllocatorError | undefined =>
+  PRECEDENCE.flatMap((kind) => errors.filter((each) => each instanceof kind && !isElsewhere(each)))[0];
+
+export const asksAll = ({ isExact }: Question, { sameCluster, endpoints }: CallContext): boolean =>
   !isExact && !sameCluster && endpoints.length > 1;
 
 /** Succeeds without an unreachable cluster, unless that is known to have the match. `own` is the server that this client got for the ID. */
@@ -207,10 +228,7 @@ class MatchCall {
       const second = await ask(endpoint, this.#question, limitMs / 2, signal);
       if (!(outcome instanceof OutcomeUnknownError && isOutage(second))) outcome = second;
     }
-    // With a reason, the allocator has responded, and the failure is behind it.
-    const isUnreachable =
-      (outcome instanceof UnavailableError || outcome instanceof OutcomeUnknownError) && !outcome.reason;
-    if (isUnreachable && timeoutMs >= FAIR_TIMEOUT_MS) {
+    if (isUnreachable(outcome) && timeoutMs >= FAIR_TIMEOUT_MS) {
       endpoint.markDown(started);
       if (this.#asksAll && (wasDown || (waitsAgain && limitMs >= DISTANT_MS))) endpoint.isSilent = endpoint.isDown;
     }
@@ -246,21 +264,23 @@ class MatchCall {
     const all = [...this.#errors.values()].filter(
       (each) => !this.#isDone || (needsAll && !isOutage(each) && !hasNoCurrent(each)),
     );
-    const [doubt] = PRECEDENCE.flatMap((kind) => all.filter((each) => each instanceof kind && !isElsewhere(each)));
+    const doubt = doubtAmong(all);
     if (best && !doubt) return [best, ...others];
     throw doubt ?? all.find((each) => each instanceof MatchNotFoundError) ?? all[0];
   }
 }
 
-async function ask(
+/** One attempt at one endpoint. */
+export async function ask(
   endpoint: Endpoint,
   { method, body, current: { generation, nonce } = {} }: Question,
   limitMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Body | AllocatorError> {
   const end = performance.now() + limitMs;
-  const lacksService = () => !endpoint.features.includes("matches");
-  const refusal = () => unsupported(endpoint, "matches", "cannot find matches");
+  const [feature, effect] = NEEDS[method] ?? ["matches", "cannot find matches"];
+  const lacksService = () => !endpoint.features.includes(feature);
+  const refusal = () => unsupported(endpoint, feature, effect);
   signal?.throwIfAborted();
   if (endpoint.isDown || lacksService()) {
     const error = await endpoint.probe(limitMs, signal);
@@ -272,9 +292,10 @@ async function ask(
   const send = () => endpoint.send({ ...exchange, limitMs: Math.max(1, end - performance.now()) });
   let outcome = await send();
   const wasSent = !(outcome instanceof TransportError) || outcome.wasConnected;
-  // The connection may have been stale.
-  if (outcome instanceof TransportError && outcome.isCut && !signal?.aborted) outcome = await send();
-  const failure = wasSent && (method === "confirm" || method === "end") ? OutcomeUnknownError : UnavailableError;
+  // The connection may have been stale. A join repeats by itself, because it must know of every request that was lost.
+  if (outcome instanceof TransportError && outcome.isCut && !signal?.aborted && method !== "join")
+    outcome = await send();
+  const failure = wasSent && ["confirm", "end", "join"].includes(method) ? OutcomeUnknownError : UnavailableError;
   const details = { endpoint: endpoint.url };
   if (outcome instanceof TransportError) {
     signal?.throwIfAborted();

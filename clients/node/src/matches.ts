@@ -20,12 +20,17 @@ export function toMatchRequest(match: MatchName, defaultNamespace: string): obje
   return { namespace: namespace || defaultNamespace, fleet, matchId, world, region, gameServerName: name, matchUid };
 }
 
-export function toListRequest(request: ListMatchesRequest, defaultNamespace: string): object {
+export function toListRequest(
+  request: ListMatchesRequest,
+  defaultNamespace: string,
+): ListMatchesRequest & { namespace: string } {
   const { namespace = defaultNamespace, fleet, region, labels, includeValues, pageSize, ...rest } = request;
-  const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest;
+  const { freeSeats, list, timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest;
   refuseUnknown(unknown, "the request");
-  checkNames({ namespace, fleet, region });
-  return { namespace, fleet, region, labels: keepingNames(labels), includeValues, pageSize };
+  checkNames({ namespace, fleet, region, list });
+  // An older allocator refuses these fields, even if they filter nothing.
+  const seats = freeSeats === 0 ? {} : { freeSeats, list };
+  return { namespace, fleet, region, labels: keepingNames(labels), includeValues, pageSize, ...seats };
 }
 
 export function toMatch(body: Body, namespace: string, endpoint: string): Match {
@@ -50,5 +55,8 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     endedAt: body.endedAt ?? "",
     endReason: body.endReason ?? "",
     endedBy: body.endedBy ?? "",
+    outcome: body.outcome ?? "",
+    endCause: body.endCause || (body.endReason ?? ""),
+    matchIdLabels: body.matchIdLabels ?? [],
   };
 }

@@ -1,7 +1,7 @@
 /** Turns the caller's request into the allocator's, and chooses its idempotency key. */
 import { createHash, randomUUID } from "node:crypto";
 import { InvalidRequestError } from "./errors.ts";
-import type { AllocateRequest, Selector } from "./types.ts";
+import type { AllocateRequest, Seats, Selector } from "./types.ts";
 
 /** What a call sends, apart from its key and its wait. */
 export interface Plan {
@@ -178,13 +178,19 @@ const wholeMs = (ms: unknown): number => {
 
 function withSeats({ lists, seats }: AllocateRequest): Readonly<Record<string, object>> | undefined {
   if (!seats) return lists;
+  const { players, list, holdSeconds } = checkSeats(seats);
+  check(!lists?.[list]?.addValues, `seats adds to the list "${list}", so lists must not`);
+  return { ...lists, [list]: { ...lists?.[list], addValues: players, holdSeconds } };
+}
+
+/** Returns a copy with the defaults. */
+export function checkSeats(seats: Seats): Required<Seats> {
   const { players, list = "players", holdSeconds = 30, ...unknown } = seats;
   refuseUnknown(unknown, "seats");
   check(Array.isArray(players), "seats.players must be an array");
   check(players.length > 0, "seats.players must list at least one player");
   check(holdSeconds > 0, `seats.holdSeconds must be positive: ${holdSeconds}`);
-  check(!lists?.[list]?.addValues, `seats adds to the list "${list}", so lists must not`);
-  return { ...lists, [list]: { ...lists?.[list], addValues: players, holdSeconds } };
+  return { players: [...players], list, holdSeconds };
 }
 
 function toJson(value: object): string {

@@ -49,11 +49,13 @@ const NO_SERVER = "there is no available GameServer to allocate";
 const NO_POLICY = "no multi-cluster allocation policy is specified";
 const KEY_REUSED =
   "the match has a server from a different request: repeat that one, set replaces, or use a world to add players";
-const BY_REASON = new Map<string | undefined, typeof AllocatorError>([
+export const BY_REASON = new Map<string | undefined, typeof AllocatorError>([
   ["NO_SERVER", NoServerError],
   ["WORLD_FULL", NoServerError],
   ["WORLD_UNAVAILABLE", NoServerError],
   ["WORLD_NOT_FOUND", NoServerError],
+  ["MATCH_FULL", NoServerError],
+  ["MATCH_UNAVAILABLE", NoServerError],
   ["LOAD_TIMEOUT", NoServerError],
   ["OVERLOADED", OverloadedError],
   ["CONTENTION", OverloadedError],
@@ -73,6 +75,9 @@ const BY_REASON = new Map<string | undefined, typeof AllocatorError>([
 ]);
 const CODES = { alreadyExists: 6, resourceExhausted: 8, aborted: 10, unimplemented: 12, invalid: 422 };
 
+/** The match did not load before the request's deadline. Nothing is held. */
+export class StillLoading extends NoServerError {}
+
 /** The error for any response that has no server. */
 export function toError({ status, retryAfter, body }: Response, endpoint: string): AllocatorError {
   const info = Array.isArray(body?.details) ? body.details.find((each) => each?.domain === "stadion.dev") : undefined;
@@ -91,7 +96,8 @@ export function toError({ status, retryAfter, body }: Response, endpoint: string
   // With UNAVAILABLE, it is a silent one that may have the match. The call reports that once its wait is over.
   if (details.cluster && message === NO_SERVER)
     return new NoServerError(message, { ...details, reason: reason === "UNAVAILABLE" ? reason : "NO_SERVER" });
-  const kind = BY_REASON.get(reason) ?? errorClass(status, body?.code, message);
+  const isLoading = reason === "MATCH_UNAVAILABLE" && metadata?.state === "Loading";
+  const kind = isLoading ? StillLoading : (BY_REASON.get(reason) ?? errorClass(status, body?.code, message));
   return new kind(metadata?.message ?? (reason === "KEY_REUSED" ? KEY_REUSED : message), details);
 }
 

@@ -14,6 +14,8 @@ const MAX_RESPONSE_BYTES = 16 * 2 ** 20;
 
 export const ALLOCATION_PATH = "/gameserverallocation";
 
+export const baseOf = (url: string): string => url.replace(/\/(gameserverallocation)?$/, "");
+
 export interface Exchange {
   /** Without a body, the request is a GET, which allocates nothing. */
   readonly body?: string;
@@ -52,7 +54,7 @@ export class Transport {
   #isClosed = false;
 
   constructor(url: string, credentials: Credentials) {
-    this.#url = url.replace(/\/(gameserverallocation)?$/, "");
+    this.#url = baseOf(url);
     this.isTls = new URL(url).protocol === "https:";
     this.#credentials = credentials;
   }

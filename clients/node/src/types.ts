@@ -128,9 +128,46 @@ export interface ListMatchesRequest extends CallOptions {
   readonly labels?: ByName<string>;
   /** The values of lists are left out by default, because seats are join tickets. */
   readonly includeValues?: boolean;
+  /** Only the matches that can take this many more players in `list`. */
+  readonly freeSeats?: number;
+  /** For `freeSeats`. Default: `players`. */
+  readonly list?: string;
   /** Default: 100. At most 500. */
   readonly pageSize?: number;
 }
+
+export interface MatchPageRequest extends ListMatchesRequest {
+  /** The `nextPageToken` of the previous page. */
+  readonly pageToken?: string;
+}
+
+export interface MatchPage {
+  /** Any page can be shorter than `pageSize`. */
+  readonly matches: readonly Match[];
+  /** Empty on the last page. */
+  readonly nextPageToken: string;
+  /** The clusters and URLs whose matches are missing from this page. */
+  readonly unreachable: readonly string[];
+}
+
+export interface JoinRequest extends Seats, CallOptions {}
+
+/** Returns the stored results of the matches that the backend believes open. Each needs `name` and `matchUid`. */
+export type OpenMatches = () => Iterable<MatchName> | PromiseLike<Iterable<MatchName>>;
+
+export interface EndedMatchesOptions {
+  /** For each request, and for each call of the function that returns the results. Default: the client's. */
+  readonly timeoutMs?: number;
+  /** Ends the loop with the signal's reason. */
+  readonly signal?: AbortSignal;
+  /**
+   * Gets each problem that keeps results open, about once a minute while it lasts. `about` names one result, or the endpoint,
+   * namespace and region of several. It is empty if the results could not be read. Default: a process warning.
+   */
+  readonly onError?: (error: Error, about: MatchName) => void;
+}
+
+export type Outcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | "Unknown";
 
 export type EndResult = "Ended" | "AlreadyEnded" | "NotFound";
 
@@ -161,7 +198,7 @@ export interface Server {
   readonly counters: ByName<{ readonly count: bigint; readonly capacity: bigint }>;
 }
 
-/** Only a running match has an address and ports. */
+/** Only a running match has an address and ports. The client sets every field, also the optional ones. */
 export interface Match extends Server {
   readonly state: "Loading" | "Running" | "Ended";
   readonly lists: ByName<{ readonly values: readonly string[]; readonly count: number; readonly capacity: number }>;
@@ -176,6 +213,19 @@ export interface Match extends Server {
   readonly endReason: string;
   /** The caller of `endMatch`. */
   readonly endedBy: string;
+  /** Empty unless the match has ended. Stadion 0.8.0 and earlier give none. */
+  readonly outcome?: Outcome | "";
+  /** Like `endReason`, but finer, such as `Crashed`. */
+  readonly endCause?: string;
+  /** The value of the label `match` for each ID that the server remembers. */
+  readonly matchIdLabels?: readonly string[];
+}
+
+/** The end of one stored result, whose `matchId` it has. */
+export interface EndedMatch extends Match {
+  readonly state: "Ended";
+  readonly outcome: Outcome;
+  readonly endCause: string;
 }
 
 type Added = "namespace" | "fleet" | "matchId" | "world" | "matchUid";
