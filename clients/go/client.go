@@ -51,6 +51,9 @@ type Client struct {
 	matchBudget *retryBudget
 	matches     *recentMatches
 	warning     *sync.Once
+	// closed ends with Close, which calls setClosed.
+	closed    context.Context
+	setClosed context.CancelFunc
 }
 
 // NewClient fails with ErrInvalidRequest for bad options. It does not connect yet.
@@ -74,6 +77,7 @@ func NewClient(options Options) (*Client, error) {
 		matches:     &recentMatches{},
 		warning:     &sync.Once{},
 	}
+	c.closed, c.setClosed = context.WithCancel(context.Background())
 	for _, each := range options.URLs {
 		if err := checkURL(each, options); err != nil {
 			return nil, err
@@ -146,8 +150,11 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	return allocation, nil
 }
 
-// Close closes the connections. Calls in progress finish first.
+// Close closes the connections, and ends the loops of EndedMatches. Other calls in progress finish first.
 func (c *Client) Close() {
+	if c.setClosed != nil {
+		c.setClosed()
+	}
 	for _, e := range c.endpoints {
 		e.transport.close()
 	}

@@ -44,9 +44,12 @@ type endpoint struct {
 
 const allocationPath = "/gameserverallocation"
 
+func baseOf(url string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(url, "/"), allocationPath)
+}
+
 func newEndpoint(url string, c *credentials) *endpoint {
-	base := strings.TrimSuffix(strings.TrimSuffix(url, "/"), allocationPath)
-	return &endpoint{url: url, transport: &transport{url: base, credentials: c}, avoid: firstAvoid}
+	return &endpoint{url: url, transport: &transport{url: baseOf(url), credentials: c}, avoid: firstAvoid}
 }
 
 func (e *endpoint) has(feature string) bool {
@@ -173,15 +176,15 @@ func (e *endpoint) recheck() {
 	}()
 }
 
-// atOnce calls ask for all endpoints concurrently, and returns the results in their order.
-func atOnce[T any](endpoints []*endpoint, ask func(*endpoint) T) []T {
-	results := make([]T, len(endpoints))
+// atOnce calls ask for all items concurrently, and returns the results in their order.
+func atOnce[Item, T any](items []Item, ask func(Item) T) []T {
+	results := make([]T, len(items))
 	var running sync.WaitGroup
-	for i, e := range endpoints {
+	for i, item := range items {
 		running.Add(1)
 		go func() {
 			defer running.Done()
-			results[i] = ask(e)
+			results[i] = ask(item)
 		}()
 	}
 	running.Wait()

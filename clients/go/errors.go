@@ -10,7 +10,7 @@ import (
 
 // The kinds of Error. Test for them with errors.Is.
 var (
-	// ErrNoServer means that no server matches, or that the world does not exist or cannot take the players.
+	// ErrNoServer means that no server matches, the world does not exist, or the world or match cannot take the players.
 	ErrNoServer = errors.New("no server")
 	// ErrOverloaded means that the allocator was too busy until the deadline. Nothing was allocated.
 	ErrOverloaded = errors.New("overloaded")
@@ -22,7 +22,7 @@ var (
 	ErrNotAuthorized = errors.New("not authorized")
 	// ErrOutcomeUnknown means that the request may have taken effect.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrServerEnded means that a confirmation came too late: the claim has expired or the server has ended.
+	// ErrServerEnded means that a confirmation or a join came too late: the claim has expired or the server has ended.
 	ErrServerEnded = errors.New("server ended")
 	// ErrMatchNotFound means that no cluster has the match, or remembers its end.
 	ErrMatchNotFound = errors.New("match not found")
@@ -46,6 +46,8 @@ type Error struct {
 	cause error
 	// parameters is separated by commas, because a slice would make the type incomparable.
 	parameters string
+	// isLoading says that the match did not load before the request's deadline.
+	isLoading bool
 }
 
 // Parameters lists, after a LOAD_TIMEOUT, the launch parameters whose values the game may not accept.

@@ -61,6 +61,11 @@ func bestFirst(a, b *answer) int {
 
 func (e *Error) isOutage() bool { return e.is(ErrUnavailable, ErrOutcomeUnknown, ErrOverloaded) }
 
+// isUnreachable is false with a reason, because the allocator has then responded, and the failure is behind it.
+func (e *Error) isUnreachable() bool {
+	return e.is(ErrUnavailable, ErrOutcomeUnknown) && e.Reason == ""
+}
+
 func isShared(err error) bool {
 	var failure *Error
 	return errors.As(err, &failure) && failure.Reason == "SERVER_SHARED"
@@ -82,7 +87,7 @@ func (q question) with(fields map[string]any, current []*answer) question {
 // askForMatch succeeds without an unreachable cluster, unless that is known to have the match.
 // own is the server that this client got for the ID, or nil.
 func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]any, own *knownServer) (*answer, error) {
-	q.deadline = c.deadline(ctx, 0)
+	q.deadline = cmp.Or(q.deadline, c.deadline(ctx, 0))
 	var current []*answer
 	var known []knownServer
 	if q.method == "confirm" && q.asksAll() {
@@ -185,22 +190,24 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 	maps.DeleteFunc(failures, func(_ *endpoint, err *Error) bool {
 		return err == nil || (isDone && (!needsAll || err.isOutage() || err.is(ErrServerEnded) || err.Reason == "UNSUPPORTED"))
 	})
-	first := func(kinds ...error) *Error {
-		for _, kind := range kinds {
-			for _, e := range q.endpoints {
-				if failures[e].is(kind) && failures[e].Reason != "UNKNOWN_REGION" {
-					return failures[e]
-				}
-			}
-		}
-		return nil
-	}
-	if doubt := first(doubts...); doubt != nil {
+	if doubt := q.first(failures, doubts...); doubt != nil {
 		return nil, withContext(ctx, doubt)
 	} else if len(answers) > 0 {
 		return answers, nil
 	}
-	return nil, cmp.Or(first(ErrMatchNotFound), failures[q.endpoints[0]])
+	return nil, cmp.Or(q.first(failures, ErrMatchNotFound), failures[q.endpoints[0]])
+}
+
+// first returns a failure of the first kind that has one. A URL that does not know the region says nothing about the match.
+func (q question) first(failures map[*endpoint]*Error, kinds ...error) *Error {
+	for _, kind := range kinds {
+		for _, e := range q.endpoints {
+			if failures[e].is(kind) && failures[e].Reason != "UNKNOWN_REGION" {
+				return failures[e]
+			}
+		}
+	}
+	return nil
 }
 
 // groups orders the endpoints. Those of a group are asked at once.
@@ -240,8 +247,7 @@ func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration,
 			a, err = second, secondErr
 		}
 	}
-	// With a reason, the allocator has responded, and the failure is behind it.
-	if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Reason == "" && isFair && !isCanceled(ctx) {
+	if err.isUnreachable() && isFair && !isCanceled(ctx) {
 		e.markDown(started)
 		if q.asksAll() && (wasDown || (waitsAgain && limit >= distant)) {
 			e.isSilent.Store(e.isDown())
@@ -254,11 +260,17 @@ func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration,
 }
 
 func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*answer, *Error) {
-	end, refusal := time.Now().Add(limit), unsupported(e, "matches", "cannot find matches")
-	if e.isDown() || !e.has("matches") {
+	feature, effect := "matches", "cannot find matches"
+	if q.method == "join" {
+		feature, effect = "match-join", "cannot join matches"
+	} else if q.method == "check" {
+		feature, effect = "match-check", "cannot report ended matches"
+	}
+	end, refusal := time.Now().Add(limit), unsupported(e, feature, effect)
+	if e.isDown() || !e.has(feature) {
 		if err := e.probe(ctx, limit); err != nil {
 			return nil, err
-		} else if !e.has("matches") {
+		} else if !e.has(feature) {
 			return nil, refusal
 		}
 	}
@@ -267,20 +279,21 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 	}
 	r, failure := e.send(ctx, q.body, "/matches/"+q.method, "", time.Until(end))
 	kind := ErrUnavailable
-	if (failure == nil || failure.wasConnected) && (q.method == "confirm" || q.method == "end") {
+	if (failure == nil || failure.wasConnected) && (q.method == "confirm" || q.method == "end" || q.method == "join") {
 		kind = ErrOutcomeUnknown
 	}
-	if mayBeStale := failure != nil && failure.wasConnected && !failure.isTimeout; mayBeStale {
+	// A join repeats by itself, because it must know of every request that was lost.
+	if mayBeStale := failure != nil && failure.wasConnected && !failure.isTimeout; mayBeStale && q.method != "join" {
 		r, failure = e.send(ctx, q.body, "/matches/"+q.method, "", time.Until(end))
 	}
 	if failure != nil {
 		return nil, e.error(kind, failure.message)
 	}
 	// Without one of these fields, the response is not the allocator's.
-	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.State != "" || b.Result != "" || b.Matches != nil) {
+	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.State != "" || b.Result != "" || b.Matches != nil || b.check != nil) {
 		return &answer{b, e}, nil
 	}
-	if r.status != 200 && !e.has("matches") {
+	if r.status != 200 && !e.has(feature) {
 		return nil, refusal
 	}
 	if err := r.toError(e.url); r.status != 200 && !(err.is(ErrOutcomeUnknown) && kind == ErrUnavailable) {

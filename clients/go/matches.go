@@ -39,6 +39,12 @@ type Match struct {
 	Shared, Draining   bool
 	StartedAt, EndedAt time.Time
 	EndReason, EndedBy string
+	// Outcome is empty unless the match has ended. Stadion 0.8.0 and earlier give none.
+	Outcome Outcome
+	// EndCause is like EndReason, but finer, such as "Crashed".
+	EndCause string
+	// MatchIDLabels has the value of the label "match" for each ID that the server remembers.
+	MatchIDLabels []string
 }
 
 // MatchList is a list of a match's server.
@@ -57,6 +63,9 @@ type MatchFilter struct {
 	// IncludeValues adds the values of lists. They are left out by default, because seats are join tickets.
 	IncludeValues bool `json:"includeValues"`
 	PageSize      int  `json:"pageSize"`
+	// FreeSeats selects the matches that can take this many more players in List, which defaults to "players".
+	FreeSeats int    `json:"freeSeats,omitempty"`
+	List      string `json:"list,omitempty"`
 }
 
 // EndResult says what EndMatch found.
@@ -97,22 +106,11 @@ func (c *Client) EndMatch(ctx context.Context, match MatchName) (EndResult, erro
 // It needs the permission "read".
 func (c *Client) ListMatches(ctx context.Context, filter MatchFilter) (matches []*Match, failure error) {
 	filter.Namespace = cmp.Or(filter.Namespace, c.namespace)
-	clusters := [][]*endpoint{c.endpoints}
-	if !c.sameCluster {
-		clusters = nil
-		for _, e := range c.endpoints {
-			clusters = append(clusters, []*endpoint{e})
-		}
-	}
 	// Clusters with policies also list each other's matches.
 	seen := map[string]bool{}
-	for _, endpoints := range clusters {
-		request := struct {
-			MatchFilter
-			PageToken string `json:"pageToken"`
-		}{MatchFilter: filter}
-		for hasMore := true; hasMore; hasMore = request.PageToken != "" {
-			pages, err := c.ask(ctx, question{method: "list", body: encode(request), endpoints: endpoints, sameCluster: true, hasOthers: len(clusters) > 1})
+	for _, endpoints := range c.clusters() {
+		for token, hasMore := "", true; hasMore; hasMore = token != "" {
+			pages, err := c.ask(ctx, c.listQuestion(filter, token, endpoints))
 			if err != nil {
 				failure = cmp.Or(failure, err)
 				break
@@ -128,36 +126,44 @@ func (c *Client) ListMatches(ctx context.Context, filter MatchFilter) (matches [
 					matches = append(matches, each.toMatch(filter.Namespace, page.source.url))
 				}
 			}
-			request.PageToken = page.NextPageToken
+			token = page.NextPageToken
 		}
 	}
 	return matches, failure
 }
 
 func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*answer, error) {
+	q, fields, own, err := c.questionAbout(method, m)
+	if err != nil {
+		return nil, err
+	}
+	return c.askForMatch(ctx, q, fields, own)
+}
+
+// questionAbout also returns the fields of the request, and the server that this client got for the ID, or nil.
+func (c *Client) questionAbout(method string, m MatchName) (q question, fields map[string]any, own *knownServer, err error) {
 	// Without it, the request would also name the world's next session on that server.
 	if m.MatchUID == "" && m.Name != "" && m.Endpoint != "" && m.World != "" {
-		return nil, invalid("the result has no MatchUID: a client in another language may have stored it")
+		return q, nil, nil, invalid("the result has no MatchUID: a client in another language may have stored it")
 	}
-	q := question{method: method, endpoints: c.endpoints, isExact: m.MatchUID != ""}
+	q = question{method: method, endpoints: c.endpoints, isExact: m.MatchUID != ""}
 	q.sameCluster = c.sameCluster || (m.World != "" && m.Region != "")
 	if asksAll := !q.sameCluster && !q.isExact && len(c.endpoints) > 1; asksAll && m.World != "" {
 		q.endpoints = c.firstEndpoint()
 	} else if asksAll && method == "end" && m.MatchID != "" && m.Fleet == "" {
-		return nil, invalid("with several clusters, ending a match by its ID needs its Fleet")
+		return q, nil, nil, invalid("with several clusters, ending a match by its ID needs its Fleet")
 	}
 	q.endpoints = preferring(q.endpoints, func(e *endpoint) bool { return e.url == m.Endpoint })
 	q.isExact = q.isExact || m.Name != ""
-	fields := map[string]any{
+	fields = map[string]any{
 		"namespace": cmp.Or(m.Namespace, c.namespace), "fleet": m.Fleet, "matchId": m.MatchID, "world": m.World,
 		"region": m.Region, "gameServerName": m.Name, "matchUid": m.MatchUID,
 	}
-	var own *knownServer
 	last := c.matches.get(identityOf(cmp.Or(m.Namespace, c.namespace), m.Fleet, m.MatchID))
 	if last != nil && !q.isExact && m.World == "" && m.Region == "" {
 		own = last.server
 	}
-	return c.askForMatch(ctx, q, fields, own)
+	return q, fields, own, nil
 }
 
 // parseTime returns the zero time for empty text.
@@ -175,6 +181,7 @@ func (b *responseBody) toMatch(namespace, endpoint string) *Match {
 		Lists: map[string]MatchList{}, Shared: b.Shared, Draining: b.Draining,
 		StartedAt: parseTime(b.StartedAt), EndedAt: parseTime(b.EndedAt), EndReason: b.EndReason, EndedBy: b.EndedBy,
 	}
+	m.Outcome, m.EndCause, m.MatchIDLabels = b.Outcome, cmp.Or(b.EndCause, b.EndReason), b.MatchIDLabels
 	for name, list := range b.Lists {
 		m.Lists[name] = MatchList{list.Values, list.Count, a.Lists[name].Capacity}
 	}

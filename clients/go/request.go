@@ -93,15 +93,25 @@ func (r Request) validate() error {
 		return invalid("MatchID sets the label %q, so Labels must not", matchLabel)
 	case r.Seats == nil:
 		return nil
-	case len(r.Seats.Players) == 0:
-		return invalid("Seats.Players must list at least one player")
-	case r.Seats.Hold < 0:
-		return invalid("Seats.Hold must be positive: %v", r.Seats.Hold)
 	case r.Lists[r.Seats.list()].AddValues != nil:
 		return invalid("Seats adds to the list %q, so Lists must not", r.Seats.list())
 	}
+	return r.Seats.validate()
+}
+
+func (s *Seats) validate() error {
+	switch {
+	case len(s.Players) == 0:
+		return invalid("Seats.Players must list at least one player")
+	case s.Hold < 0:
+		return invalid("Seats.Hold must be positive: %v", s.Hold)
+	case isBareNumber(s.Hold):
+		return invalid("Seats.Hold needs a unit, such as 30 * time.Second")
+	}
 	return nil
 }
+
+func (s *Seats) holdSeconds() int64 { return seconds(cmp.Or(s.Hold, 30*time.Second)) }
 
 func (s *Seats) list() string { return cmp.Or(s.List, "players") }
 
@@ -186,7 +196,7 @@ func (r Request) selection() map[string]json.RawMessage {
 	if r.Seats != nil {
 		action := r.Lists[r.Seats.list()]
 		action.AddValues = r.Seats.Players
-		lists[r.Seats.list()] = heldList{action, seconds(cmp.Or(r.Seats.Hold, 30*time.Second))}
+		lists[r.Seats.list()] = heldList{action, r.Seats.holdSeconds()}
 	}
 	body := map[string]json.RawMessage{}
 	for name, value := range map[string]any{

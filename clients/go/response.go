@@ -27,6 +27,8 @@ var kindByReason = map[string]error{
 	"WORLD_FULL":           ErrNoServer,
 	"WORLD_UNAVAILABLE":    ErrNoServer,
 	"WORLD_NOT_FOUND":      ErrNoServer,
+	"MATCH_FULL":           ErrNoServer,
+	"MATCH_UNAVAILABLE":    ErrNoServer,
 	"LOAD_TIMEOUT":         ErrNoServer,
 	"SERVER_SHARED":        ErrInvalidRequest,
 	"MATCH_NOT_FOUND":      ErrMatchNotFound,
@@ -80,13 +82,17 @@ type responseBody struct {
 	Matches, Servers                       []responseBody
 	NextPageToken, Nonce                   string
 	Generation                             int
-	Unreachable                            []string
+	Unreachable, MatchIDLabels             []string
+	Outcome                                Outcome
+	EndCause                               string
+	// check is set for the response to a check, whose field "ended" is a list.
+	check *checkBody
 
 	Code    int
 	Message string
 	Details []struct {
 		Domain, Reason string
-		Metadata       struct{ Cluster, Message, Parameters string }
+		Metadata       struct{ Cluster, Message, Parameters, State string }
 	}
 }
 
@@ -110,6 +116,7 @@ func (r *response) toError(endpoint string) *Error {
 			}
 			e.Kind, e.Message = cmp.Or(kindByReason[info.Reason], e.Kind), cmp.Or(info.Metadata.Message, e.Message)
 			e.Reason, e.Cluster, e.parameters = info.Reason, info.Metadata.Cluster, info.Metadata.Parameters
+			e.isLoading = info.Reason == "MATCH_UNAVAILABLE" && info.Metadata.State == "Loading"
 			break
 		}
 	}

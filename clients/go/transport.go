@@ -116,7 +116,11 @@ func (t *transport) send(parent context.Context, body []byte, path, call string,
 	t.responses.record()
 	r := &response{status: reply.StatusCode, retryAfter: reply.Header.Get("Retry-After"), features: reply.Header.Get("Stadion-Features")}
 	var decoded *responseBody
-	if r.isJSON = json.Unmarshal(text, &decoded) == nil && decoded != nil; r.isJSON {
+	if check := new(checkBody); path == "/matches/check" && r.status == 200 {
+		if json.Unmarshal(text, check) == nil && check.Ended != nil {
+			r.body.check = check
+		}
+	} else if r.isJSON = json.Unmarshal(text, &decoded) == nil && decoded != nil; r.isJSON {
 		r.body = *decoded
 		// A proxy may quote the request's headers in its error.
 		r.body.Message = redact(r.body.Message, token)
