@@ -3,6 +3,8 @@ import { order } from "#api/meta/object-order.ts";
 import { shown } from "#api/meta/quote.ts";
 import {
   type AbandonLoadResponse,
+  type CheckMatchesRequest,
+  type CheckMatchesResponse,
   type ConfirmMatchResponse,
   type EndMatchResponse,
   ForwardedSchema,
@@ -17,6 +19,7 @@ import {
 import { isExact, positionOf } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
+import { checkClusters } from "./check-clusters.ts";
 import { type FindPlaces, isLocal, type Place, Unsupported } from "./clusters.ts";
 import { EarlyConfirmation } from "./early-confirmation.ts";
 import { bestOf, fillPage, resolution } from "./match-message.ts";
@@ -124,6 +127,10 @@ export class AcrossClusters implements Handlers {
       nextPageToken: hasMore ? sorted[page.length - 1]?.[0] : end,
       unreachable: errors.map(({ place }) => place.cluster),
     });
+  }
+
+  checkMatches(request: CheckMatchesRequest, call: MatchCall): Promise<CheckMatchesResponse> {
+    return checkClusters(this.#placesOf, request, call);
   }
 
   /**

@@ -1,12 +1,15 @@
 /** Validates the requests of the match service. A field that is dropped would widen a request, so unknown ones are refused. */
 
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
-import { MAX_KEY_LENGTH, MAX_MATCH_ID_LENGTH } from "#api/allocation/limits.ts";
+import { MAX_KEY_LENGTH } from "#api/allocation/limits.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import { isDns1123Label, isDns1123Subdomain, isLabelValue, isQualifiedName } from "#api/meta/names.ts";
+import { ANNOTATIONS_MAX_BYTES } from "#api/meta/object.ts";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest } from "#api/meta/status.ts";
 import {
+  type CheckMatchesRequest,
+  CheckMatchesRequestSchema,
   type ListMatchesRequest,
   ListMatchesRequestSchema,
   type MatchRequest,
@@ -16,7 +19,7 @@ import { isPosition } from "#rules/match/decide-match.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
 import { isDerivedKey } from "./decide-key-chain.ts";
-import { type Input, MAX_PAGE_SIZE, type Method } from "./service.ts";
+import { type Input, MAX_CHECKED, MAX_PAGE_SIZE, type Method } from "./service.ts";
 
 export const MAX_LABELS = 32;
 
@@ -33,21 +36,29 @@ function check(field: string, value: string, rule: Rule): void {
 }
 
 /** Validates a request's fields. Throws BadRequest. */
-export function checkRequest(request: MatchRequest | ListMatchesRequest): void {
+export function checkRequest(request: Input<Method>): void {
   const [unknown] = request.$unknown ?? [];
   if (unknown) throw badRequest(`unknown field number ${unknown.no}`);
   if (!request.namespace) throw badRequest("namespace is required");
   check("namespace", request.namespace, isDns1123Label);
-  check("fleet", request.fleet, isLabelValue);
   check("region", request.region, isLabelValue);
-  if (request.$typeName === ListMatchesRequestSchema.typeName) checkList(request);
+  if ("fleet" in request) check("fleet", request.fleet, isLabelValue);
+  if (request.$typeName === CheckMatchesRequestSchema.typeName) checkCount(request);
+  else if (request.$typeName === ListMatchesRequestSchema.typeName) checkList(request);
   else checkName(request);
+}
+
+/** A bad entry is reported in the response, so that it hides no other match's end. */
+function checkCount({ matches }: CheckMatchesRequest): void {
+  const count = Object.keys(matches).length;
+  if (count > MAX_CHECKED) throw badRequest(`matches: at most ${MAX_CHECKED} are allowed, got ${count}`);
 }
 
 function checkName({ matchId, world, gameServerName, matchUid, key, generation }: MatchRequest): void {
   check("key", key, (text) => (isDerivedKey(text) ? [] : ["must be 32 hexadecimal digits"]));
   if (generation < 0) throw badRequest(`generation must be 0 or more, got ${generation}`);
-  check("matchId", matchId, atMost(MAX_MATCH_ID_LENGTH));
+  // The clients set an ID as an annotation, so an allocation can have a longer one than its field `matchId` allows.
+  check("matchId", matchId, atMost(ANNOTATIONS_MAX_BYTES));
   check("world", world, atMost(MAX_KEY_LENGTH));
   check("gameServerName", gameServerName, isDns1123Subdomain);
   check("matchUid", matchUid, atMost(MAX_KEY_LENGTH));

@@ -3,10 +3,12 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { keyRecordName } from "#api/allocation/key-names.ts";
+import { GAMESERVERRECORDS, type GameServerRecord, recordNameOf } from "#api/endings/record.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { unlessDeleted } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Query } from "#rules/match/decide-match.ts";
+import { serverUidOf } from "#rules/match/describe.ts";
 import { MATCH_LABEL, matchKeyOf, matchLabelOf, worldLabelOf } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
@@ -71,6 +73,15 @@ export class FreshReads {
     const name = keyRecordName("server", matchKeyOf(namespace, fleet, matchId));
     const [record] = await this.#read(ALLOCATIONKEYS, namespace, undefined, name, signal);
     return record?.spec.attempt?.gameServerName;
+  }
+
+  /** The record of the server that the query names with its match UID. Only a server that has failed leaves one. */
+  async record(
+    { namespace, gameServerName, matchUid }: Query,
+    signal: AbortSignal,
+  ): Promise<GameServerRecord | undefined> {
+    const name = recordNameOf(gameServerName, serverUidOf(matchUid));
+    return (await this.#read(GAMESERVERRECORDS, namespace, undefined, name, signal))[0];
   }
 
   #read<T extends KubeObject>(

@@ -356,7 +356,7 @@ test.each([
   ["endMatch", { gameServerName: "a" }, "matchId, world, or gameServerName with matchUid is required"],
   ["endMatch", { ...match, namespace: "" }, "namespace is required"],
   ["getMatch", { ...match, gameServerName: "../a" }, "gameServerName"],
-  ["getMatch", { matchId: "x".repeat(1025) }, "at most 1024"],
+  ["getMatch", { matchId: "x".repeat(262_145) }, "at most 262144"],
   ["listMatches", { pageSize: 501 }, "pageSize"],
   ["listMatches", { pageToken: "?" }, "pageToken"],
   ["listMatches", { labels: { "a b": "c" } }, "labels"],

@@ -9,6 +9,8 @@ import type { Client } from "#kube/client.ts";
 import {
   type AbandonLoadResponse,
   AbandonLoadResponseSchema,
+  type CheckMatchesRequest,
+  type CheckMatchesResponse,
   type ConfirmMatchResponse,
   ConfirmMatchResponseSchema,
   type EndMatchResponse,
@@ -27,6 +29,7 @@ import {
   currentOf,
   type EndedMatch,
   endOf,
+  endOfUnseen,
   type Found,
   goesOn,
   isNamedBy,
@@ -39,11 +42,10 @@ import { type MarkChange, markOf, mayHavePlayers, nonceOf } from "#rules/match/m
 import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import type { Admission, CallKind } from "../admit/admission.ts";
-import { Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
 import { FreshReads } from "./fresh-reads.ts";
+import type { LocalEnds } from "./local-ends.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "./match-message.ts";
 import {
@@ -55,6 +57,7 @@ import {
   type MatchCall,
   notFound,
   refusal,
+  unavailable,
 } from "./service.ts";
 
 /** How long the response to a write waits for the cache to show it. */
@@ -66,9 +69,13 @@ interface CallLimits {
   readonly writes: CallKind;
 }
 
+/** With `servers`, what the API server returned, whether or not the request names their matches. */
+type Read = Found & { readonly servers?: readonly GameServer[] };
+
 /** Serves the match service for this cluster. Requests are already valid, and have a deadline at which their signal aborts. */
 export class LocalMatches implements Handlers {
   readonly #index: MatchIndex;
+  readonly #ends: LocalEnds;
   readonly #client: Client;
   readonly #admission: Admission;
   readonly #clock: Clock;
@@ -81,12 +88,20 @@ export class LocalMatches implements Handlers {
   /** The last servers that this replica has marked. A stalled watch must not bring back one that it has replaced. */
   readonly #marked = new LRUCache<string, GameServer>({ max: 256 });
 
-  constructor(index: MatchIndex, client: Client, admission: Admission, clock: Clock, onAbandoned: () => void) {
+  constructor(
+    index: MatchIndex,
+    ends: LocalEnds,
+    client: Client,
+    admission: Admission,
+    clock: Clock,
+    onAbandoned: () => void,
+  ) {
     const limits = (writes: CallKind, slots: number, perSecond: number): CallLimits => ({
       reads: new FreshReads(client, { slots, perSecond }, clock),
       writes,
     });
     this.#index = index;
+    this.#ends = ends;
     this.#client = client;
     this.#admission = admission;
     this.#clock = clock;
@@ -103,12 +118,22 @@ export class LocalMatches implements Handlers {
     const cached = currentOf(this.#cached(request), request);
     if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#best(request, cached);
     // An ID can start again, but a matchUid cannot.
-    if (cached.ended.length > 0 && request.matchUid) return this.#best(request, cached);
-    const found = await this.#read(request, this.#misses, call).catch((error: unknown) => {
-      if (cached.ended.length === 0 || cached.ended.some(({ reason }) => reason === "Replaced")) throw error;
-      return cached;
-    });
-    return this.#best(request, found);
+    const found: Read =
+      cached.ended.length > 0 && request.matchUid
+        ? cached
+        : await this.#read(request, this.#misses, call).catch((error: unknown) => {
+            if (cached.ended.length === 0 || cached.ended.some(({ reason }) => reason === "Replaced")) throw error;
+            return cached;
+          });
+    if (found.running.length > 0 || !request.matchUid) return this.#best(request, found);
+    const ended = found.ended[0]
+      ? await this.#ends.explained(found.ended[0], request, this.#misses, call)
+      : await this.#ends.forgotten(request, found.servers?.[0], this.#misses, call);
+    return this.#best(request, { running: [], ended: ended ? [ended] : [] });
+  }
+
+  async checkMatches(request: CheckMatchesRequest, call: MatchCall): Promise<CheckMatchesResponse> {
+    return this.#ends.check(request, call);
   }
 
   async listMatches(request: ListMatchesRequest): Promise<ListMatchesResponse> {
@@ -236,14 +261,14 @@ export class LocalMatches implements Handlers {
     const match = bestOf(
       running.length > 0
         ? running.map((each) => runningMessage(each, includeValues, request.matchId))
-        : ended.map(endedMessage),
+        : ended.map((each) => this.#ends.message(each)),
     );
     if (!match) throw notFound(request);
     return { ...match, matchId: request.matchId || match.matchId };
   }
 
   /** Reads the match's servers from the API server. Rejects with `Refusal`. */
-  async #read(request: MatchRequest, reads: FreshReads, { signal }: MatchCall): Promise<Found> {
+  async #read(request: MatchRequest, reads: FreshReads, { signal }: MatchCall): Promise<Read> {
     const servers = await reads.servers(request, signal).catch(unavailable);
     const serverNamed = async (gameServerName: string): Promise<GameServer | undefined> => {
       const find = () => servers.find(({ metadata }) => metadata.name === gameServerName);
@@ -265,10 +290,11 @@ export class LocalMatches implements Handlers {
     const named = servers
       .map((server) => ({ names: namesOf(server), server }))
       .filter(({ names }) => isNamedBy(names, request));
-    const ending = named.filter(({ server }) => hasEnded(server)).map((match) => endOf(match, match.server));
+    const ending = named.filter(({ server }) => hasEnded(server)).map(({ server }) => endOfUnseen(server));
     return {
       running: named.filter(({ server }) => isInMatch(server)),
       ended: [...this.#index.ended(request), ...ended, ...ending],
+      servers,
     };
   }
 
@@ -324,13 +350,4 @@ function isReplaced({ names: { marks, world }, server }: RunningMatch): boolean 
 function marked(server: GameServer, matchId: string, mark: MarkChange): GameServer | undefined {
   const next = transition(server, { type: "Mark", matchId, mark });
   return next === server ? undefined : next;
-}
-
-/**
- * Throws an API server's error as `UNAVAILABLE`. Its own codes, such as NotFound and Forbidden, would mean something
- * else to the caller.
- */
-function unavailable(error: unknown): never {
-  if (error instanceof Refusal) throw error;
-  throw refusal("ServiceUnavailable", "UNAVAILABLE", `the API server failed: ${messageOf(error)}`);
 }

@@ -1,12 +1,13 @@
 import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { order } from "#api/meta/object-order.ts";
+import { isNewerVersion, order } from "#api/meta/object-order.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import {
   type EndedMatch,
   endOf,
+  endOfUnseen,
   goesOn,
   isNamedBy,
   type Names,
@@ -14,9 +15,8 @@ import {
   positionOf,
   type Query,
   type RunningMatch,
-  withDisruption,
+  revised,
 } from "#rules/match/decide-match.ts";
-import { DISRUPTED_MATCH_ANNOTATION } from "#rules/match/keys.ts";
 import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -29,6 +29,7 @@ export const ENDED_MS = 3_600_000;
 /** The most index keys of ended matches. A match takes one for its server, and one for each ID and world. */
 export const MAX_ENDED_KEYS = 30_000;
 const MAX_ENDED_PER_KEY = 8;
+const UNEXPLAINED: Partial<EndedMatch> = { cause: "Unknown", holdMs: 0 };
 
 interface Entry {
   readonly position: string;
@@ -56,32 +57,46 @@ const listsOf = ({ namespace, fleet }: Names): string[] => [...new Set([`${names
 /** The matches of one cluster, running and recently ended. It follows only the watch. */
 export class MatchIndex implements InformerHandler<GameServer> {
   readonly #clock: Clock;
+  readonly #isCatchingUp: () => boolean;
   readonly #byServer = new Map<string, Entry>();
   readonly #byKey = new Map<string, Set<Entry>>();
   readonly #lists = new Map<string, SortedList<Entry>>();
   readonly #ended = new LRUCache<string, readonly EndedMatch[]>({ maxSize: MAX_ENDED_KEYS, sizeCalculation: () => 1 });
   readonly #waiters = new Map<string, Set<() => void>>();
 
-  constructor(clock: Clock) {
+  /** `isCatchingUp` is true while the informer may have missed versions of the servers that it reports. */
+  constructor(clock: Clock, isCatchingUp: () => boolean) {
+    this.#isCatchingUp = isCatchingUp;
     this.#clock = clock;
   }
 
   add(server: GameServer): void {
     // It ended before this replica saw it.
-    if (hasEnded(server)) this.#remember({ names: namesOf(server), server }, server);
+    if (hasEnded(server) && readMatch(server).uid) this.#remember(endOfUnseen(server, this.#clock.now()));
     this.#change(objectKey(server), server);
   }
 
-  update(server: GameServer): void {
-    // All keys of an ended match share one object.
-    if (server.metadata.annotations?.[DISRUPTED_MATCH_ANNOTATION])
-      for (const ended of this.#ended.peek(objectKey(server)) ?? [])
-        Object.assign(ended, withDisruption(ended, server));
+  update(server: GameServer, old: GameServer): void {
+    const ended = this.#lastEndOn(server);
+    // Without sidecar containers, a game that was restarted after a crash can call Ready() before the controller sees that.
+    const hasFailed = this.#isCatchingUp() ? hasEnded(server) : server.status?.state === "Unhealthy";
+    if (ended?.holdMs && old.status?.state === "RequestReady" && hasFailed && !readMatch(server).readySince)
+      Object.assign(ended, UNEXPLAINED);
+    if (ended) Object.assign(ended, revised(ended, server));
     this.#change(objectKey(server), server);
   }
 
   delete(server: GameServer): void {
+    const ended = this.#lastEndOn(server);
+    // The controller may have corrected the end in a version that was missed.
+    if (ended?.holdMs && this.#isCatchingUp()) Object.assign(ended, UNEXPLAINED);
+    else if (ended) Object.assign(ended, { holdMs: 0 });
     this.#change(objectKey(server), undefined);
+  }
+
+  /** `key` is the server's `namespace/name`. */
+  isRunning(key: string, matchUid: string): boolean {
+    return this.#byServer.get(key)?.match.names.matchUids.includes(matchUid) ?? false;
   }
 
   running(query: Query): RunningMatch[] {
@@ -121,7 +136,12 @@ export class MatchIndex implements InformerHandler<GameServer> {
   #change(key: string, server: GameServer | undefined): void {
     const entry = this.#byServer.get(key);
     const match = server && isInMatch(server) ? { names: namesOf(server), server } : undefined;
-    if (entry && !goesOn(entry.match, server)) this.#remember(entry.match, server);
+    // Matches without a UID are skipped, so that plain allocations use no memory here.
+    if (entry && !goesOn(entry.match, server) && readMatch(entry.match.server).uid) {
+      // An etcd restore has brought back an earlier version, which says nothing about the end.
+      const later = server && isNewerVersion(server, entry.match.server) ? server : undefined;
+      this.#remember(endOf(entry.match, later, this.#clock.now()));
+    }
     if (entry && match && isIndexedAlike(entry.match.names, match.names)) entry.match = match;
     else {
       if (entry) this.#remove(entry);
@@ -150,12 +170,14 @@ export class MatchIndex implements InformerHandler<GameServer> {
     }
   }
 
-  /** Records that a match has ended. `later` is the first version of its server without it. */
-  #remember(match: RunningMatch, later: GameServer | undefined): void {
-    // Skip matches without a UID, so that plain allocations use no memory here.
-    if (!readMatch(match.server).uid) return;
-    const ended = endOf(match, later, this.#clock.now());
-    for (const key of keysOf(match.names))
+  /** All keys of an ended match share the returned object, so changing it changes them all. */
+  #lastEndOn(server: GameServer): EndedMatch | undefined {
+    const ended = this.#ended.peek(objectKey(server))?.[0];
+    return ended?.names.matchUids[0]?.startsWith(`${server.metadata.uid}/`) ? ended : undefined;
+  }
+
+  #remember(ended: EndedMatch): void {
+    for (const key of keysOf(ended.names))
       this.#ended.set(key, [ended, ...(this.#ended.peek(key) ?? [])].slice(0, MAX_ENDED_PER_KEY));
   }
 }

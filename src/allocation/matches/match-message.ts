@@ -69,11 +69,13 @@ export function runningMessage({ names, server }: RunningMatch, includeValues: b
   });
 }
 
-export const endedMessage = ({ names, reason, endedBy, startedAt, endedAt }: EndedMatch): Match =>
+/** It has no `outcome`, which `LocalEnds` adds once that is final. */
+export const endedMessage = ({ names, reason, cause, endedBy, startedAt, endedAt }: EndedMatch): Match =>
   create(MatchSchema, {
     ...fieldsOf(names),
     state: "Ended",
     endReason: reason,
+    endCause: cause,
     endedBy,
     startedAt: timeOf(startedAt),
     endedAt: timeOf(endedAt),

@@ -9,9 +9,11 @@ import type { Admission } from "../admit/admission.ts";
 import type { RestorePause } from "../admit/restore-pause.ts";
 import type { EngineMetrics } from "../write/engine.ts";
 import { AcrossClusters } from "./across-clusters.ts";
+import { CheckBudget } from "./check-budget.ts";
 import { checkRequest } from "./check-request.ts";
 import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
 import { ListBudget } from "./list-budget.ts";
+import { LocalEnds, type ServerCache } from "./local-ends.ts";
 import { LocalMatches } from "./local-matches.ts";
 import { MatchIndex } from "./match-index.ts";
 import { DEFAULT_PAGE_SIZE, refusal, type ServeMatches, serving } from "./service.ts";
@@ -22,7 +24,7 @@ const MAX_CALLER_LENGTH = 128;
 
 export interface MatchServiceOptions {
   readonly client: Client;
-  readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
+  readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready"> & ServerCache;
   readonly admission: Admission;
   readonly policies: Policies;
   readonly restores?: RestorePause | undefined;
@@ -37,9 +39,10 @@ export interface Matches {
 
 export function matchService(options: MatchServiceOptions): Matches & { readonly index: MatchIndex } {
   const { client, admission, gameServers, policies, restores, metrics, clock } = options;
-  const index = new MatchIndex(clock);
+  const index = new MatchIndex(clock, () => gameServers.isStale === true);
   gameServers.addHandler(index);
-  const inCluster = serving(new LocalMatches(index, client, admission, clock, () => metrics?.abandoned()));
+  const ends = new LocalEnds(index, gameServers, clock);
+  const inCluster = serving(new LocalMatches(index, ends, client, admission, clock, () => metrics?.abandoned()));
   const local: ServeMatches = async (method, request, call) => {
     if (!gameServers.synced) await gameServers.ready();
     restores?.throwIfPaused();
@@ -48,9 +51,11 @@ export function matchService(options: MatchServiceOptions): Matches & { readonly
   const placesOf = findPlaces(local, policies);
   const across = serving(new AcrossClusters(local, placesOf, clock));
   const budget = new ListBudget(clock);
+  const checks = new CheckBudget(clock);
 
   const serve: ServeMatches = async (method, request, call) => {
     checkRequest(request);
+    if ("matches" in request) checks.spend(call.callerName, Object.keys(request.matches).length);
     const { forwarded } = request;
     const names = [forwarded?.caller ?? [], call.callerName].flat();
     const callerName = names.map((name) => oneLine(name.slice(0, MAX_CALLER_LENGTH).toWellFormed())).join(" via ");

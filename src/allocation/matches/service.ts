@@ -5,6 +5,7 @@ import type { Permission } from "#api/allocation/permissions.ts";
 import { shown } from "#api/meta/quote.ts";
 import type { StatusReason } from "#api/meta/status.ts";
 import { type MatchRequest, MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 
@@ -18,6 +19,8 @@ export const outputOf = (method: Method): DescMessage => MatchService.method[met
 export interface MatchCall extends Call {
   /** Who is calling, such as `token:matchmaker`. */
   readonly callerName: string;
+  /** Closes the caller's connection after its running calls, so that the next one can reach another replica. */
+  readonly closeConnection?: (() => void) | undefined;
 }
 
 /** Makes one call of the match service. Rejects with an error that `failureOf` can describe. */
@@ -34,11 +37,14 @@ export const serving =
 export const NEEDED_PERMISSION: Readonly<Partial<Record<Method, Permission>>> = {
   getMatch: "read",
   listMatches: "read",
+  checkMatches: "read",
   endMatch: "end",
 };
 
 export const DEFAULT_PAGE_SIZE = 100;
 export const MAX_PAGE_SIZE = 500;
+/** The most matches in one `checkMatches`. */
+export const MAX_CHECKED = 500;
 /** How long one `awaitLoad` waits. */
 export const LOAD_WAIT_MS = 5000;
 
@@ -75,4 +81,13 @@ export const ambiguous = (request: MatchRequest, field: "fleet" | "region"): Ref
 /** Throws if the request's match ID names matches in several fleets. */
 export function checkOneFleet(request: MatchRequest, matches: readonly { readonly fleet: string }[]): void {
   if (request.matchId && new Set(matches.map(({ fleet }) => fleet)).size > 1) throw ambiguous(request, "fleet");
+}
+
+/**
+ * Throws an API server's error as `UNAVAILABLE`. Its own codes, such as NotFound and Forbidden, would mean something
+ * else to the caller.
+ */
+export function unavailable(error: unknown): never {
+  if (error instanceof Refusal) throw error;
+  throw refusal("ServiceUnavailable", "UNAVAILABLE", `the API server failed: ${messageOf(error)}`);
 }

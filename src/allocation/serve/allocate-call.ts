@@ -26,6 +26,7 @@ const MAX_WARNING_LENGTH = 1024;
 export interface Arrival extends Timing {
   readonly identity: Identity;
   readonly hint?: CallHint | undefined;
+  readonly closeConnection?: () => void;
 }
 
 /** A request with its headers and parameters, which are not validated yet. */

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { toJsonString } from "@bufbuild/protobuf";
 import { ConnectError, type ConnectRouter, type HandlerContext } from "@connectrpc/connect";
+import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import { Router } from "#net/grpc/http-rule.ts";
 import { parseRequestJson } from "#net/grpc/message-json.ts";
@@ -20,9 +21,11 @@ import type { Arrival } from "./allocate-call.ts";
 import { arrivalOf, toConnectError } from "./grpc-route.ts";
 import { send, sendFailure } from "./rest-handler.ts";
 
-export const MAX_BODY_BYTES = 64 * 1024;
+/** As for gRPC. A match ID can be as long as an annotation, and JSON may take six bytes for a character. */
+export const MAX_BODY_BYTES = MAX_REQUEST_BYTES;
 const ROUTES = new Router([MatchService]);
-const READS = /^\/(?:matches\/(?:get|list)|stadion\.matches\.v1\.MatchService\/(?:GetMatch|ListMatches))(?:\?|$)/;
+const READS =
+  /^\/(?:matches\/(?:get|list|check)|stadion\.matches\.v1\.MatchService\/(?:GetMatch|ListMatches|CheckMatches))(?:\?|$)/;
 
 export const isMatchRead = ({ url = "" }: HttpRequest): boolean => READS.test(url);
 
@@ -39,12 +42,16 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
     arrival: Arrival,
     left: AbortSignal,
   ): Promise<Output<M>> => {
-    const { identity } = arrival;
+    const { identity, closeConnection } = arrival;
     const permitted = access.permit(identity, request.namespace, NEEDED_PERMISSION[method]);
     if ("code" in permitted) throw new Refusal(permitted);
     const signal = method === "awaitLoad" ? AbortSignal.any([left, waitsEnd]) : left;
     const source = { timing: arrival, signal, caller: permitted };
-    const reply = serve(method, request, { ...newCall({}, source, clock), callerName: identity.caller.name });
+    const reply = serve(method, request, {
+      ...newCall({}, source, clock),
+      callerName: identity.caller.name,
+      closeConnection,
+    });
     return access.counted(method, reply, signal);
   };
 
@@ -83,6 +90,7 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
       void router.service(MatchService, {
         getMatch: overGrpc("getMatch"),
         listMatches: overGrpc("listMatches"),
+        checkMatches: overGrpc("checkMatches"),
         confirmMatch: overGrpc("confirmMatch"),
         endMatch: overGrpc("endMatch"),
         awaitLoad: overGrpc("awaitLoad"),

@@ -1,4 +1,5 @@
 /** `GameServerRecord` of stadion.dev/v1: the stored record of a failed game server. */
+import { hash } from "node:crypto";
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { customResource, customResourceDefinition } from "../agones/schema/definition.ts";
@@ -34,6 +35,9 @@ const Ending = Type.Object({
   onlyMatch: Type.Optional(
     Type.Boolean({ description: "True if its match had an ID, and its game process hosted no other match." }),
   ),
+  matchUid: text("The UID of its match, if it ended in one."),
+  matchEndReason: text("That match's endReason, as GetMatch reports it."),
+  matchEndCause: text("That match's endCause, from which its outcome follows."),
   lastState: text("Its state before it ended. Absent if it ended while no controller was watching."),
   createdAt: Type.Optional(time("When it was created.")),
   matchStartedAt: Type.Optional(time("When it changed to Allocated, if it ended in a match.")),
@@ -84,6 +88,10 @@ export type Ending = Readonly<Static<typeof Ending>>;
 export interface GameServerRecord extends KubeObject {
   readonly spec: Ending;
 }
+
+/** The name depends only on the server, so a second leader cannot create a duplicate, and an allocator needs no list. */
+export const recordNameOf = (gameServerName: string, gameServerUid: string): string =>
+  `${gameServerName}-${hash("sha256", gameServerUid).slice(0, 8)}`;
 
 const NAMES = { group: "stadion.dev", kind: "GameServerRecord", plural: "gameserverrecords" };
 

@@ -25,7 +25,7 @@ test.each([
       api: { client },
       clock,
     } = world;
-    const [index, informer] = [new MatchIndex(clock), createInformer(client, GAMESERVERS, { clock, log })];
+    const [index, informer] = [new MatchIndex(clock, () => false), createInformer(client, GAMESERVERS, { clock, log })];
     informer.addHandler(index);
     runDuringTest(informer);
     await world.allocate("arena", { idempotencyKey: "match-1" });

@@ -1,7 +1,6 @@
-import { hash } from "node:crypto";
 import { FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import { isFailedMatch, isFailure } from "#api/endings/end-reason.ts";
-import { type Ending, GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
+import { type Ending, GAMESERVERRECORDS, type GameServerRecord, recordNameOf } from "#api/endings/record.ts";
 import { isAlreadyExists, isNamespaceTerminating, isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { EndedServer } from "#kube/caches/endings/tracker.ts";
@@ -168,13 +167,12 @@ const needsRecord = (ending: Ending): boolean =>
 const wasStoppedIdle = ({ reason, inMatch, exitCode, signal }: Ending): boolean =>
   (reason === "NodeLost" || reason === "ClusterStopped") && !inMatch && (exitCode === 0 || signal === "SIGTERM");
 
-/** The name depends only on the server, so a second leader cannot create a duplicate. */
 const recordOf = ({ namespace, ending, output }: EndedServer): GameServerRecord => ({
   apiVersion: `${GAMESERVERRECORDS.group}/${GAMESERVERRECORDS.version}`,
   kind: GAMESERVERRECORDS.kind,
   metadata: {
     namespace,
-    name: `${ending.gameServerName}-${hash("sha256", ending.gameServerUID).slice(0, 8)}`,
+    name: recordNameOf(ending.gameServerName, ending.gameServerUID),
     labels: {
       // Without a template to compare with, these include the labels by which a GitOps tool would claim the record.
       ...(ending.templateHash && ending.labels),

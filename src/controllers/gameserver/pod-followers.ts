@@ -15,16 +15,17 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
+import { withEndCause } from "#rules/match/end-cause.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { BY_NODE, type ControllerInformers } from "../informers.ts";
+import { BY_NODE, type ControllerInformers, surroundingsOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { serversOf, topOwnerOf } from "../server-owners.ts";
 import { listsAddress } from "./decide-address.ts";
 import { decideHealth, decideSucceeded } from "./decide-health.ts";
 import { decideNodeLoss } from "./decide-node-health.ts";
-import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
+import { decideMigration, decideMissingPod, ownPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 import type { PodRules } from "./decide-step.ts";
 import { decideWorldEnd } from "./decide-world-end.ts";
 
@@ -152,18 +153,28 @@ function createFollower(
     reconcile: async (key) => {
       const gameServer = own.get(key);
       if (!gameServer) return;
-      const seen = snapshot(gameServer);
+      let seen = snapshot(gameServer);
       let verdict = judge(seen);
       if (!verdict) return;
       const nodeWait = seen.node ? undefined : returnsBy.get(seen.pod?.spec.nodeName);
       const notBefore = Math.max(verdict.notBefore ?? 0, nodeWait ?? 0);
       const waitMs = Math.max(notBefore - clock.now(), toleranceLeft(gameServer, verdict.toleranceMs));
       if (waitMs > 0) return { requeueAfterMs: Math.ceil(waitMs) };
-      if (verdict.toleranceMs && nodeChanged) verdict = judge({ ...seen, node: await liveNode(client, seen.node) });
-      else if (verdict.toleranceMs || asksBeforeAbsence) verdict = judge({ ...seen, pod: await livePod(client, key) });
+      if (verdict.toleranceMs || asksBeforeAbsence) {
+        const isOfNode = verdict.toleranceMs && nodeChanged;
+        seen = {
+          ...seen,
+          ...(isOfNode ? { node: await liveNode(client, seen.node) } : { pod: await livePod(client, key) }),
+        };
+        verdict = judge(seen);
+      }
       // Retry, because a Pod that never reaches the cache can be deleted without an event.
       if (!verdict) throw new ExpectedRetry("waiting for the cache");
-      const written = own.wrote(await client.update(GAMESERVERS, verdict.gameServer));
+      const next = withEndCause(gameServer, verdict.gameServer, {
+        ...surroundingsOf(informers, gameServer),
+        pod: ownPod(seen),
+      });
+      const written = own.wrote(await client.update(GAMESERVERS, next));
       recorder.event(written, verdict.note.type, verdict.note.reason, verdict.note.message);
     },
   });

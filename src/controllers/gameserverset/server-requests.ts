@@ -9,15 +9,18 @@ import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
+import { withEndCause } from "#rules/match/end-cause.ts";
 import { AVOIDED_NODES_ANNOTATION, TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { type ControllerInformers, surroundingsOf } from "../informers.ts";
 import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { endReasonOf } from "./decide-replacements.ts";
 
 interface RequestOptions {
   readonly client: Pick<Client, "create" | "get" | "update">;
+  readonly informers: ControllerInformers;
   readonly ports: Pick<PortAllocator, "reserve" | "cancel">;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
@@ -69,8 +72,10 @@ export class ServerRequests {
 
   /** Uses a conditional update instead of a delete, so that it fails if the server was allocated first. */
   async remove(set: GameServerSet, server: GameServer, reason = endReasonOf(server)): Promise<void> {
-    const { client, recorder } = this.#options;
-    const ended = annotated(server, END_REASON_ANNOTATION, reason);
+    const { client, recorder, informers } = this.#options;
+    // This write hides that the server was Unhealthy. An SDK server that made it so may not have stored why.
+    const explained = withEndCause(server, server, surroundingsOf(informers, server));
+    const ended = annotated(explained, END_REASON_ANNOTATION, reason);
     const send = () => client.update(GAMESERVERS, { ...ended, status: { ...server.status, state: "Shutdown" } });
     if (!(await unlessDeleted(this.#own.update(server, send)))) return;
     const state = server.status?.state ?? "";

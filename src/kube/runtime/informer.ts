@@ -31,6 +31,8 @@ export interface Informer<T extends KubeObject> extends Runnable {
   readonly lister: Lister<T>;
   /** True once the first list is in the cache and its handlers ran. */
   readonly synced: boolean;
+  /** True while the cache is known to miss changes: its watch has failed, or it has to list. */
+  readonly isStale?: boolean;
   ready(): Promise<void>;
   /**
    * Handlers run synchronously in registration order, after the cache is updated. An exception is logged and does not

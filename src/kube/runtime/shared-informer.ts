@@ -100,6 +100,10 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     return this.#synced;
   }
 
+  get isStale(): boolean {
+    return this.#failing || this.#version === undefined;
+  }
+
   ready(): Promise<void> {
     return this.#firstList.promise;
   }

@@ -36,6 +36,9 @@ export class Peer {
     this.#cancelTimer ??= this.#options.clock.after(UNAUTHENTICATED_MS, () => this.#close());
   }
 
+  /** Closes the connection once its running requests have finished. */
+  readonly drain = (): void => this.#options.close(false);
+
   accepted(): void {
     this.#wasAccepted = true;
     this.#rejected = 0;

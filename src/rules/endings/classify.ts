@@ -12,6 +12,7 @@ import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { isDisconnected } from "../gameserver/sdk-streams.ts";
 import { isInMatch, readMatch } from "../match/read.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
+import { outcomeOf } from "./match-outcome.ts";
 
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */
 export interface Surroundings {
@@ -161,10 +162,8 @@ export interface MatchEnd {
 /** What the end of a match says of its build; undefined if no match ended. */
 export function matchOutcome({ before, after, reason }: MatchEnd): Outcome | undefined {
   if (!isInMatch(before) || isInMatch(after)) return undefined;
-  // A working game reaches this limit too, if its players stay or never came.
-  if (reason === "MaxAllocatedSeconds") return "Cancelled";
   // A caller may have given up on a game that hangs, or may only have changed its mind.
-  return reason === "MatchEnded" && isLaunching(after) ? "Cancelled" : END_REASONS[reason].outcome;
+  return reason === "MatchEnded" && isLaunching(after) ? "Cancelled" : outcomeOf(reason);
 }
 
 /** The caller's values that may explain why a server failed. Once its game has loaded, none does. */

@@ -3,13 +3,19 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { END_REASONS, type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
-import { type MatchEnd, returnReason, shutdownReason } from "../endings/classify.ts";
-import { DISRUPTED_MATCH_ANNOTATION } from "./keys.ts";
+import { matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
+import { hasEnded, returnReason, shutdownReason } from "../endings/classify.ts";
+import { type EndCause, isEndReason } from "../endings/match-outcome.ts";
+import { DISRUPTED_MATCH_ANNOTATION, END_CAUSE_ANNOTATION } from "./keys.ts";
 import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
 import { isInMatch, readMatch } from "./read.ts";
 import { resetAsShutdown } from "./transition.ts";
+
+/** The longest that an outcome waits for the controller, which normally acts within milliseconds. */
+export const MAX_HOLD_MS = 5000;
+/** The same for a server that was reset. The controller does not act on those, unless their Pod is being deleted. */
+const RESET_HOLD_MS = 250;
 
 /** Everything by which a request can name a match. */
 export interface Names {
@@ -35,12 +41,16 @@ export interface RunningMatch {
 
 export interface EndedMatch {
   readonly names: Names;
-  /** Why it ended. `Unhealthy` has no detail, because only the Pod shows the cause. */
-  readonly reason: EndReason | "Unhealthy" | "Replaced" | "Unknown";
+  /** Its `endReason`. Every failure that only the Pod shows is `Unhealthy`. */
+  readonly reason: EndCause;
+  /** An `EndCause`, or one that only a newer controller knows. */
+  readonly cause: string;
   readonly endedBy: string | undefined;
   /** Milliseconds since the epoch. */
   readonly startedAt: number | undefined;
   readonly endedAt: number | undefined;
+  /** For how long after `endedAt` the cause may still change. */
+  readonly holdMs: number;
 }
 
 export function namesOf(server: GameServer): Names {
@@ -95,7 +105,10 @@ export function currentOf(found: Found, query: Query & { readonly generation: nu
   const running = candidates.filter((match) => markOf(match).generation >= highestIn(match.names.fleet));
   const replaced = found.running
     .filter((match) => !running.includes(match))
-    .map((match): EndedMatch => ({ ...endOf(match, undefined), reason: "Replaced" }));
+    // Its game still runs, so it has no outcome.
+    .map(
+      (match): EndedMatch => ({ ...endOf(match, undefined), reason: "Replaced", cause: "Replaced", holdMs: Infinity }),
+    );
   return { running, ended: [...found.ended, ...replaced] };
 }
 
@@ -109,39 +122,72 @@ export function goesOn({ names, server }: RunningMatch, later: GameServer | unde
 /** Describes how a match ended. `later` is the first version of the server without the match, if any is left. */
 export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
   const own = later && later.metadata.uid === server.metadata.uid ? resetAsShutdown(server, later) : undefined;
-  const { uid, startedAt } = readMatch(server);
-  // After a gap in the watch, the server may have ended in a later match.
-  const isOfMatch = own !== undefined && (readMatch(own).uid ?? uid) === uid;
+  const reason = own ? reasonOf(server, own) : "Unknown";
   const ended: EndedMatch = {
     names,
-    reason: own ? reasonOf(server, isOfMatch ? own : undefined) : "Unknown",
-    endedBy: isOfMatch ? matchEndedBy(own) : undefined,
-    startedAt,
+    reason,
+    cause: reason,
+    endedBy: own && reason === "MatchEnded" ? matchEndedBy(own) : undefined,
+    startedAt: readMatch(server).startedAt,
     endedAt,
+    holdMs: own ? Infinity : 0,
   };
-  return later ? withDisruption(ended, later) : ended;
+  return later && own ? revised(ended, later) : ended;
 }
 
-/** The value of `DISRUPTED_MATCH_ANNOTATION`, if the server alone would wrongly show this match as completed. */
-export function disruptionOf({ before, after, reason }: MatchEnd): string | undefined {
-  if (reason !== "Evicted" && END_REASONS[reason].outcome !== "Disrupted") return undefined;
-  // Allocators remember no match that was made with only Agones' fields.
-  const { uid } = readMatch(before);
-  return uid && isInMatch(before) && reasonOf(before, after) === "Completed" ? `${reason},${uid}` : undefined;
+function reasonOf(before: GameServer, after: GameServer): EndCause {
+  if (!hasEnded(after)) return returnReason(before);
+  // After a gap in the watch, the server may have ended in a later match, or between two.
+  const [was, is] = [readMatch(before), readMatch(after)];
+  const isLater = is.uid ? is.uid !== was.uid : is.startedAt !== was.startedAt;
+  if (isLater || is.readySince !== was.readySince) return returnReason(before);
+  // Ready() has removed the UID, but may have come from a process that was restarted after a crash.
+  if (was.uid && !is.uid && !was.world) return "Unknown";
+  if (!isTerminal(after)) return "Deleted";
+  return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
 }
 
-/** Corrects a match's reason with that annotation. Returns `ended` itself if it does not apply. */
-export function withDisruption(ended: EndedMatch, { metadata }: GameServer): EndedMatch {
-  const [reason = "", uid] = metadata.annotations?.[DISRUPTED_MATCH_ANNOTATION]?.split(",") ?? [];
-  const applies =
-    ended.reason === "Completed" && uid === ended.names.matchUids[0] && Object.hasOwn(END_REASONS, reason);
-  return applies ? { ...ended, reason: reason as EndReason } : ended;
+/** Corrects an end with what the controller has stored on a later version of its server. */
+export function revised(ended: EndedMatch, later: GameServer): EndedMatch {
+  const stored = (annotation: string): string | undefined => {
+    const [value, matchUid] = later.metadata.annotations?.[annotation]?.split(",") ?? [];
+    return matchUid === ended.names.matchUids[0] ? value : undefined;
+  };
+  const [cause, disruption] = [stored(END_CAUSE_ANNOTATION), stored(DISRUPTED_MATCH_ANNOTATION)];
+  // A set moves its Unhealthy servers to Shutdown, so the state does not show how the match ended.
+  if (cause) return { ...ended, reason: "Unhealthy", cause, holdMs: 0 };
+  if (ended.reason === "Completed" && disruption && isEndReason(disruption))
+    return { ...ended, reason: disruption, cause: disruption, holdMs: 0 };
+  if (ended.holdMs === 0) return ended;
+  return { ...ended, holdMs: Math.min(ended.holdMs, holdMsOf(ended, later)) };
 }
 
-function reasonOf(before: GameServer, after: GameServer | undefined): EndedMatch["reason"] {
-  if (after && isTerminal(after))
-    return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
-  return after?.metadata.deletionTimestamp ? "Deleted" : returnReason(before);
+/** How long the controller has to correct an end, if it has not yet acted on this version of the server. */
+function holdMsOf({ cause }: EndedMatch, { metadata, status }: GameServer): number {
+  if (metadata.deletionTimestamp || (cause !== "Completed" && cause !== "Unhealthy")) return 0;
+  if (status?.state === "Scheduled") return RESET_HOLD_MS;
+  return ["Shutdown", "Unhealthy", "RequestReady"].includes(status?.state ?? "") ? MAX_HOLD_MS : 0;
+}
+
+/** True once the outcome of an end may be reported. */
+export const isFinal = ({ holdMs, endedAt = Infinity }: EndedMatch, now: number): boolean =>
+  holdMs === 0 || now - endedAt >= holdMs;
+
+/** For a server that has ended: its last version in a match, as far as it shows that. Undefined if it ended outside a match. */
+export function lastMatchOf(ended: GameServer): GameServer | undefined {
+  const { startedAt, isOfThisRun } = readMatch(ended);
+  if (ended.status?.state !== "Allocated" && (startedAt === undefined || !isOfThisRun)) return undefined;
+  const { deletionTimestamp: _, ...metadata } = ended.metadata;
+  return { ...ended, metadata, status: { ...ended.status, state: "Allocated" } };
+}
+
+/** Describes the end of the last match on a server that was not seen before it had ended. */
+export function endOfUnseen(server: GameServer, endedAt?: number): EndedMatch {
+  const last = lastMatchOf(server);
+  const ended = endOf({ names: namesOf(server), server: last ?? server }, server, endedAt);
+  if (last || !readMatch(server).uid) return ended;
+  // The server has kept the UID after its match, as it does while a world is saved.
+  return revised({ ...ended, reason: "Completed", cause: "Completed", endedBy: undefined, holdMs: 0 }, server);
 }
 
 /** A match's sort key in lists, across all clusters. A page token is the position of the last match that was returned. */

@@ -49,6 +49,11 @@ export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 
 /** `REASON,MATCH_UID`: why the Pod was stopped, if its game then ended this match as if it had completed. */
 export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
+/**
+ * `CAUSE,MATCH_UID`: the server became Unhealthy in this match, and why. It is a separate key because an allocator of 0.8.0
+ * would report a cause in the other as the match's `endReason`.
+ */
+export const END_CAUSE_ANNOTATION = "stadion.dev/match-end-cause";
 
 /** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */
 export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
@@ -199,6 +204,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [POD_REFUSAL_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
   [DISRUPTED_MATCH_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [END_CAUSE_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },
   [ERRORED_AT_ANNOTATION]: { lasts: "server", setBy: "other" },
   [READY_CONTAINER_ID_ANNOTATION]: { lasts: "server", setBy: "other" },

@@ -70,6 +70,15 @@ spec:
                 onlyMatch:
                   type: boolean
                   description: True if its match had an ID, and its game process hosted no other match.
+                matchUid:
+                  type: string
+                  description: The UID of its match, if it ended in one.
+                matchEndReason:
+                  type: string
+                  description: That match's endReason, as GetMatch reports it.
+                matchEndCause:
+                  type: string
+                  description: That match's endCause, from which its outcome follows.
                 lastState:
                   type: string
                   description: Its state before it ended. Absent if it ended while no controller was watching.

@@ -21,6 +21,7 @@ import {
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
+import { recordedEnd } from "#rules/match/end-cause.ts";
 import { resetAsShutdown } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -97,6 +98,7 @@ interface Living {
 
 /** An ended server whose game may still be running. */
 interface Stopping extends EndingVerdict {
+  readonly before: GameServer | undefined;
   readonly server: GameServer;
   /** Decides again, with another version of the Pod. */
   readonly decide: (pod: Pod | undefined) => EndingVerdict;
@@ -274,7 +276,7 @@ export class EndingTracker implements Runnable {
       final = ending;
       resolve();
     };
-    const stopping = { ...verdict, server, decide, isTerminating: false, cancelTimeout, settle };
+    const stopping = { ...verdict, before, server, decide, isTerminating: false, cancelTimeout, settle };
     this.#servers.set(uid, { stopping });
     if (before) this.#announce(before, server, () => final ?? reportOf(stopping, this.#podOf(server)).ending, promise);
     // A lost node reports no exit.
@@ -366,11 +368,15 @@ function verdictOf(moment: Moment, around: Surroundings): EndingVerdict {
 
 /** Adds what the Pod's latest status shows. */
 function reportOf(stopping: Stopping, pod: Pod | undefined): EndedServer {
-  const { server, isOrderly } = stopping;
+  const { before, server, isOrderly } = stopping;
   const exit = stopping.exit ?? gameExit(server, pod);
   const reason = reviseReason(stopping.ending.reason, server, pod);
   const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
   const stopFailure = isOrderly && isOrderlyStop(reason, server) && exit && failedStop(exit);
   const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...(stopFailure && { stopFailure }) };
-  return { namespace: server.metadata.namespace ?? "", ending, output: outputOf(server, exit) };
+  return {
+    namespace: server.metadata.namespace ?? "",
+    ending: { ...ending, ...recordedEnd(before, server, ending) },
+    output: outputOf(server, exit),
+  };
 }

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file stadion/matches/v1/matches.proto.
  */
 export const file_stadion_matches_v1_matches: GenFile = /*@__PURE__*/
-  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIpACCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSEgoKZ2VuZXJhdGlvbhgJIAEoBRILCgNrZXkYCiABKAkSEAoIcmVwbGFjZWQYCyABKAgSDQoFbm9uY2UYDCABKAkSEAoIcmVwbGF5ZWQYDSABKAgiLgoJRm9yd2FyZGVkEg4KBmNhbGxlchgBIAEoCRIRCgljYWNoZU9ubHkYAiABKAgivggKBU1hdGNoEg0KBXN0YXRlGAEgASgJEg8KB21hdGNoSWQYAiABKAkSDQoFd29ybGQYAyABKAkSDQoFZmxlZXQYBCABKAkSFgoOZ2FtZVNlcnZlck5hbWUYBSABKAkSEAoIbWF0Y2hVaWQYBiABKAkSDgoGcmVnaW9uGAcgASgJEg8KB2FkZHJlc3MYCCABKAkSNAoJYWRkcmVzc2VzGAkgAygLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFkZHJlc3MSLQoFcG9ydHMYCiADKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guUG9ydBIQCghub2RlTmFtZRgLIAEoCRI1CgZsYWJlbHMYDCADKAsyJS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGFiZWxzRW50cnkSPwoLYW5ub3RhdGlvbnMYDSADKAsyKi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQW5ub3RhdGlvbnNFbnRyeRI5Cghjb3VudGVycxgOIAMoCzInLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyc0VudHJ5EjMKBWxpc3RzGA8gAygLMiQuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3RzRW50cnkSDgoGc2hhcmVkGBAgASgIEhAKCGRyYWluaW5nGBEgASgIEhEKCXN0YXJ0ZWRBdBgSIAEoCRIXCg9sYXN0QWxsb2NhdGVkQXQYEyABKAkSDwoHZW5kZWRBdBgUIAEoCRIRCgllbmRSZWFzb24YFSABKAkSDwoHZW5kZWRCeRgWIAEoCRISCgpnZW5lcmF0aW9uGBcgASgFGiIKBFBvcnQSDAoEbmFtZRgBIAEoCRIMCgRwb3J0GAIgASgFGigKB0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGioKB0NvdW50ZXISDQoFY291bnQYASABKAMSEAoIY2FwYWNpdHkYAiABKAMaNwoETGlzdBINCgVjb3VudBgBIAEoBRIQCghjYXBhY2l0eRgCIAEoBRIOCgZ2YWx1ZXMYAyADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaUgoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSMAoFdmFsdWUYAiABKAsyIS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQ291bnRlcjoCOAEaTAoKTGlzdHNFbnRyeRILCgNrZXkYASABKAkSLQoFdmFsdWUYAiABKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGlzdDoCOAEipwIKEkxpc3RNYXRjaGVzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDQoFZmxlZXQYAiABKAkSQgoGbGFiZWxzGAMgAygLMjIuc3RhZGlvbi5tYXRjaGVzLnYxLkxpc3RNYXRjaGVzUmVxdWVzdC5MYWJlbHNFbnRyeRIOCgZyZWdpb24YBCABKAkSEAoIcGFnZVNpemUYBSABKAUSEQoJcGFnZVRva2VuGAYgASgJEhUKDWluY2x1ZGVWYWx1ZXMYByABKAgSMAoJZm9yd2FyZGVkGAggASgLMh0uc3RhZGlvbi5tYXRjaGVzLnYxLkZvcndhcmRlZBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KE0xpc3RNYXRjaGVzUmVzcG9uc2USKgoHbWF0Y2hlcxgBIAMoCzIZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBIVCg1uZXh0UGFnZVRva2VuGAIgASgJEhMKC3VucmVhY2hhYmxlGAMgAygJIlcKFENvbmZpcm1NYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJEhMKC3VucmVhY2hhYmxlGAIgAygJEhIKCmdlbmVyYXRpb24YAyABKAUidgoQRW5kTWF0Y2hSZXNwb25zZRIOCgZyZXN1bHQYASABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSEgoKZ2VuZXJhdGlvbhgEIAEoBRIRCgllbmRSZWFzb24YBSABKAkiFQoTQWJhbmRvbkxvYWRSZXNwb25zZSK/AQoLTWF0Y2hTZXJ2ZXISDQoFc3RhdGUYASABKAkSDQoFZmxlZXQYAiABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAyABKAkSEAoIbWF0Y2hVaWQYBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoBRILCgNrZXkYBiABKAkSEQoJc3RhcnRlZEF0GAcgASgJEhEKCWVuZFJlYXNvbhgIIAEoCRISCgplbmRlZE1zQWdvGAkgASgFEg0KBW5vbmNlGAogASgJIqUBChRSZXNvbHZlTWF0Y2hSZXNwb25zZRINCgVzdGF0ZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgFEjAKB3NlcnZlcnMYAyADKAsyHy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hTZXJ2ZXISFgoOZ2FtZVNlcnZlck5hbWUYBCABKAkSEQoJc3RhcnRlZEF0GAUgASgJEg0KBW5vbmNlGAYgASgJIisKEU1hcmtNYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJMt0GCgxNYXRjaFNlcnZpY2USYAoIR2V0TWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIheC0+STAhE6ASoiDC9tYXRjaGVzL2dldBJ4CgtMaXN0TWF0Y2hlcxImLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9saXN0EncKDENvbmZpcm1NYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaKC5zdGFkaW9uLm1hdGNoZXMudjEuQ29uZmlybU1hdGNoUmVzcG9uc2UiG4LT5JMCFToBKiIQL21hdGNoZXMvY29uZmlybRJrCghFbmRNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJC5zdGFkaW9uLm1hdGNoZXMudjEuRW5kTWF0Y2hSZXNwb25zZSIXgtPkkwIROgEqIgwvbWF0Y2hlcy9lbmQSSAoJQXdhaXRMb2FkEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBoZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBJYCgtBYmFuZG9uTG9hZBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuQWJhbmRvbkxvYWRSZXNwb25zZRJ3CgxSZXNvbHZlTWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLlJlc29sdmVNYXRjaFJlc3BvbnNlIhuC0+STAhU6ASoiEC9tYXRjaGVzL3Jlc29sdmUSbgoJTWFya01hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBolLnN0YWRpb24ubWF0Y2hlcy52MS5NYXJrTWF0Y2hSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9tYXJrQgtaCS4vbWF0Y2hlc2IGcHJvdG8z", [file_google_api_annotations]);
+  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIpACCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSEgoKZ2VuZXJhdGlvbhgJIAEoBRILCgNrZXkYCiABKAkSEAoIcmVwbGFjZWQYCyABKAgSDQoFbm9uY2UYDCABKAkSEAoIcmVwbGF5ZWQYDSABKAgiLgoJRm9yd2FyZGVkEg4KBmNhbGxlchgBIAEoCRIRCgljYWNoZU9ubHkYAiABKAgi4QgKBU1hdGNoEg0KBXN0YXRlGAEgASgJEg8KB21hdGNoSWQYAiABKAkSDQoFd29ybGQYAyABKAkSDQoFZmxlZXQYBCABKAkSFgoOZ2FtZVNlcnZlck5hbWUYBSABKAkSEAoIbWF0Y2hVaWQYBiABKAkSDgoGcmVnaW9uGAcgASgJEg8KB2FkZHJlc3MYCCABKAkSNAoJYWRkcmVzc2VzGAkgAygLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFkZHJlc3MSLQoFcG9ydHMYCiADKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guUG9ydBIQCghub2RlTmFtZRgLIAEoCRI1CgZsYWJlbHMYDCADKAsyJS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGFiZWxzRW50cnkSPwoLYW5ub3RhdGlvbnMYDSADKAsyKi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQW5ub3RhdGlvbnNFbnRyeRI5Cghjb3VudGVycxgOIAMoCzInLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyc0VudHJ5EjMKBWxpc3RzGA8gAygLMiQuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3RzRW50cnkSDgoGc2hhcmVkGBAgASgIEhAKCGRyYWluaW5nGBEgASgIEhEKCXN0YXJ0ZWRBdBgSIAEoCRIXCg9sYXN0QWxsb2NhdGVkQXQYEyABKAkSDwoHZW5kZWRBdBgUIAEoCRIRCgllbmRSZWFzb24YFSABKAkSDwoHZW5kZWRCeRgWIAEoCRISCgpnZW5lcmF0aW9uGBcgASgFEg8KB291dGNvbWUYGCABKAkSEAoIZW5kQ2F1c2UYGSABKAkaIgoEUG9ydBIMCgRuYW1lGAEgASgJEgwKBHBvcnQYAiABKAUaKAoHQWRkcmVzcxIMCgR0eXBlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkaKgoHQ291bnRlchINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxo3CgRMaXN0Eg0KBWNvdW50GAEgASgFEhAKCGNhcGFjaXR5GAIgASgFEg4KBnZhbHVlcxgDIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARpSCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRIwCgV2YWx1ZRgCIAEoCzIhLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyOgI4ARpMCgpMaXN0c0VudHJ5EgsKA2tleRgBIAEoCRItCgV2YWx1ZRgCIAEoCzIeLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5MaXN0OgI4ASKnAgoSTGlzdE1hdGNoZXNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgVmbGVldBgCIAEoCRJCCgZsYWJlbHMYAyADKAsyMi5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXF1ZXN0LkxhYmVsc0VudHJ5Eg4KBnJlZ2lvbhgEIAEoCRIQCghwYWdlU2l6ZRgFIAEoBRIRCglwYWdlVG9rZW4YBiABKAkSFQoNaW5jbHVkZVZhbHVlcxgHIAEoCBIwCglmb3J3YXJkZWQYCCABKAsyHS5zdGFkaW9uLm1hdGNoZXMudjEuRm9yd2FyZGVkGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEibQoTTGlzdE1hdGNoZXNSZXNwb25zZRIqCgdtYXRjaGVzGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEhUKDW5leHRQYWdlVG9rZW4YAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAki4QEKE0NoZWNrTWF0Y2hlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg4KBnJlZ2lvbhgCIAEoCRJFCgdtYXRjaGVzGAMgAygLMjQuc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1JlcXVlc3QuTWF0Y2hlc0VudHJ5EjAKCWZvcndhcmRlZBgEIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQaLgoMTWF0Y2hlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilgEKFENoZWNrTWF0Y2hlc1Jlc3BvbnNlEigKBWVuZGVkGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEg8KB21pc3NpbmcYAiADKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSLgoGZXJyb3JzGAQgAygLMh4uc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrRXJyb3IiUAoKQ2hlY2tFcnJvchIQCghtYXRjaFVpZBgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIPCgdtZXNzYWdlGAQgASgJIlcKFENvbmZpcm1NYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJEhMKC3VucmVhY2hhYmxlGAIgAygJEhIKCmdlbmVyYXRpb24YAyABKAUidgoQRW5kTWF0Y2hSZXNwb25zZRIOCgZyZXN1bHQYASABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSEgoKZ2VuZXJhdGlvbhgEIAEoBRIRCgllbmRSZWFzb24YBSABKAkiFQoTQWJhbmRvbkxvYWRSZXNwb25zZSK/AQoLTWF0Y2hTZXJ2ZXISDQoFc3RhdGUYASABKAkSDQoFZmxlZXQYAiABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAyABKAkSEAoIbWF0Y2hVaWQYBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoBRILCgNrZXkYBiABKAkSEQoJc3RhcnRlZEF0GAcgASgJEhEKCWVuZFJlYXNvbhgIIAEoCRISCgplbmRlZE1zQWdvGAkgASgFEg0KBW5vbmNlGAogASgJIqUBChRSZXNvbHZlTWF0Y2hSZXNwb25zZRINCgVzdGF0ZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgFEjAKB3NlcnZlcnMYAyADKAsyHy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hTZXJ2ZXISFgoOZ2FtZVNlcnZlck5hbWUYBCABKAkSEQoJc3RhcnRlZEF0GAUgASgJEg0KBW5vbmNlGAYgASgJIisKEU1hcmtNYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJMtsHCgxNYXRjaFNlcnZpY2USYAoIR2V0TWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIheC0+STAhE6ASoiDC9tYXRjaGVzL2dldBJ4CgtMaXN0TWF0Y2hlcxImLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9saXN0EnwKDENoZWNrTWF0Y2hlcxInLnN0YWRpb24ubWF0Y2hlcy52MS5DaGVja01hdGNoZXNSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1Jlc3BvbnNlIhmC0+STAhM6ASoiDi9tYXRjaGVzL2NoZWNrEncKDENvbmZpcm1NYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaKC5zdGFkaW9uLm1hdGNoZXMudjEuQ29uZmlybU1hdGNoUmVzcG9uc2UiG4LT5JMCFToBKiIQL21hdGNoZXMvY29uZmlybRJrCghFbmRNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJC5zdGFkaW9uLm1hdGNoZXMudjEuRW5kTWF0Y2hSZXNwb25zZSIXgtPkkwIROgEqIgwvbWF0Y2hlcy9lbmQSSAoJQXdhaXRMb2FkEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBoZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBJYCgtBYmFuZG9uTG9hZBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuQWJhbmRvbkxvYWRSZXNwb25zZRJ3CgxSZXNvbHZlTWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLlJlc29sdmVNYXRjaFJlc3BvbnNlIhuC0+STAhU6ASoiEC9tYXRjaGVzL3Jlc29sdmUSbgoJTWFya01hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBolLnN0YWRpb24ubWF0Y2hlcy52MS5NYXJrTWF0Y2hSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9tYXJrQgtaCS4vbWF0Y2hlc2IGcHJvdG8z", [file_google_api_annotations]);
 
 /**
  * It needs matchId, world, or gameServerName with matchUid. All given fields must match.
@@ -274,6 +274,20 @@ export type Match = Message<"stadion.matches.v1.Match"> & {
    * @generated from field: int32 generation = 23;
    */
   generation: number;
+
+  /**
+   * Completed, Failed, Disrupted, Cancelled or Unknown. Empty until the match has ended and its outcome is final.
+   *
+   * @generated from field: string outcome = 24;
+   */
+  outcome: string;
+
+  /**
+   * A finer reason than endReason, such as Crashed. Equal to endReason if there is none.
+   *
+   * @generated from field: string endCause = 25;
+   */
+  endCause: string;
 };
 
 /**
@@ -466,6 +480,120 @@ export const ListMatchesResponseSchema: GenMessage<ListMatchesResponse> = /*@__P
   messageDesc(file_stadion_matches_v1_matches, 4);
 
 /**
+ * @generated from message stadion.matches.v1.CheckMatchesRequest
+ */
+export type CheckMatchesRequest = Message<"stadion.matches.v1.CheckMatchesRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * Asks only the clusters of this region.
+   *
+   * @generated from field: string region = 2;
+   */
+  region: string;
+
+  /**
+   * The gameServerName for each matchUid. At most 500.
+   *
+   * @generated from field: map<string, string> matches = 3;
+   */
+  matches: { [key: string]: string };
+
+  /**
+   * @generated from field: stadion.matches.v1.Forwarded forwarded = 4;
+   */
+  forwarded?: Forwarded | undefined;
+};
+
+/**
+ * Describes the message stadion.matches.v1.CheckMatchesRequest.
+ * Use `create(CheckMatchesRequestSchema)` to create a new message.
+ */
+export const CheckMatchesRequestSchema: GenMessage<CheckMatchesRequest> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 5);
+
+/**
+ * A match that is in none of these fields may still be running.
+ *
+ * @generated from message stadion.matches.v1.CheckMatchesResponse
+ */
+export type CheckMatchesResponse = Message<"stadion.matches.v1.CheckMatchesResponse"> & {
+  /**
+   * Each has an outcome.
+   *
+   * @generated from field: repeated stadion.matches.v1.Match ended = 1;
+   */
+  ended: Match[];
+
+  /**
+   * The UIDs of matches that no cache has. They may be running: ask GetMatch, with only gameServerName and matchUid.
+   *
+   * @generated from field: repeated string missing = 2;
+   */
+  missing: string[];
+
+  /**
+   * The clusters that may have one of the matches, and could not be asked.
+   *
+   * @generated from field: repeated string unreachable = 3;
+   */
+  unreachable: string[];
+
+  /**
+   * One for each invalid entry, and for each of those clusters.
+   *
+   * @generated from field: repeated stadion.matches.v1.CheckError errors = 4;
+   */
+  errors: CheckError[];
+};
+
+/**
+ * Describes the message stadion.matches.v1.CheckMatchesResponse.
+ * Use `create(CheckMatchesResponseSchema)` to create a new message.
+ */
+export const CheckMatchesResponseSchema: GenMessage<CheckMatchesResponse> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 6);
+
+/**
+ * It has either matchUid or cluster.
+ *
+ * @generated from message stadion.matches.v1.CheckError
+ */
+export type CheckError = Message<"stadion.matches.v1.CheckError"> & {
+  /**
+   * @generated from field: string matchUid = 1;
+   */
+  matchUid: string;
+
+  /**
+   * @generated from field: string cluster = 2;
+   */
+  cluster: string;
+
+  /**
+   * As in an ErrorInfo, such as INVALID_REQUEST or UNAVAILABLE.
+   *
+   * @generated from field: string reason = 3;
+   */
+  reason: string;
+
+  /**
+   * @generated from field: string message = 4;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message stadion.matches.v1.CheckError.
+ * Use `create(CheckErrorSchema)` to create a new message.
+ */
+export const CheckErrorSchema: GenMessage<CheckError> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 7);
+
+/**
  * @generated from message stadion.matches.v1.ConfirmMatchResponse
  */
 export type ConfirmMatchResponse = Message<"stadion.matches.v1.ConfirmMatchResponse"> & {
@@ -494,7 +622,7 @@ export type ConfirmMatchResponse = Message<"stadion.matches.v1.ConfirmMatchRespo
  * Use `create(ConfirmMatchResponseSchema)` to create a new message.
  */
 export const ConfirmMatchResponseSchema: GenMessage<ConfirmMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 5);
+  messageDesc(file_stadion_matches_v1_matches, 8);
 
 /**
  * @generated from message stadion.matches.v1.EndMatchResponse
@@ -539,7 +667,7 @@ export type EndMatchResponse = Message<"stadion.matches.v1.EndMatchResponse"> & 
  * Use `create(EndMatchResponseSchema)` to create a new message.
  */
 export const EndMatchResponseSchema: GenMessage<EndMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 6);
+  messageDesc(file_stadion_matches_v1_matches, 9);
 
 /**
  * @generated from message stadion.matches.v1.AbandonLoadResponse
@@ -552,7 +680,7 @@ export type AbandonLoadResponse = Message<"stadion.matches.v1.AbandonLoadRespons
  * Use `create(AbandonLoadResponseSchema)` to create a new message.
  */
 export const AbandonLoadResponseSchema: GenMessage<AbandonLoadResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 7);
+  messageDesc(file_stadion_matches_v1_matches, 10);
 
 /**
  * @generated from message stadion.matches.v1.MatchServer
@@ -620,7 +748,7 @@ export type MatchServer = Message<"stadion.matches.v1.MatchServer"> & {
  * Use `create(MatchServerSchema)` to create a new message.
  */
 export const MatchServerSchema: GenMessage<MatchServer> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 8);
+  messageDesc(file_stadion_matches_v1_matches, 11);
 
 /**
  * Describes the current server, or else the latest one.
@@ -666,7 +794,7 @@ export type ResolveMatchResponse = Message<"stadion.matches.v1.ResolveMatchRespo
  * Use `create(ResolveMatchResponseSchema)` to create a new message.
  */
 export const ResolveMatchResponseSchema: GenMessage<ResolveMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 9);
+  messageDesc(file_stadion_matches_v1_matches, 12);
 
 /**
  * @generated from message stadion.matches.v1.MarkMatchResponse
@@ -683,7 +811,7 @@ export type MarkMatchResponse = Message<"stadion.matches.v1.MarkMatchResponse"> 
  * Use `create(MarkMatchResponseSchema)` to create a new message.
  */
 export const MarkMatchResponseSchema: GenMessage<MarkMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 10);
+  messageDesc(file_stadion_matches_v1_matches, 13);
 
 /**
  * An error has a google.rpc.ErrorInfo of domain stadion.dev. Every call is safe to repeat.
@@ -710,6 +838,16 @@ export const MatchService: GenService<{
     methodKind: "unary";
     input: typeof ListMatchesRequestSchema;
     output: typeof ListMatchesResponseSchema;
+  },
+  /**
+   * Needs the permission "read". Says which of the given matches have ended. It reads only caches, and never waits for an end.
+   *
+   * @generated from rpc stadion.matches.v1.MatchService.CheckMatches
+   */
+  checkMatches: {
+    methodKind: "unary";
+    input: typeof CheckMatchesRequestSchema;
+    output: typeof CheckMatchesResponseSchema;
   },
   /**
    * Stops the match's claim timeout. Fails if the match has ended or is not known.
