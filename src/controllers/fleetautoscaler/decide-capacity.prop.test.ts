@@ -3,10 +3,12 @@ import { expect, test } from "vitest";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { deletionOrder } from "#rules/fleet/deletion-order.ts";
+import { seededRandom } from "#tests/controller-harness/random.ts";
 import type { CapacityKind } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError, type Size } from "./decide-size.ts";
 import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
+import { playDay } from "./testing/turnover.ts";
 
 interface World {
   readonly kind: CapacityKind;
@@ -102,23 +104,41 @@ test("a fleet within maxCapacity is never scaled beyond it, except to keep one s
   );
 });
 
-test("with mixed capacities, a fleet exceeds maxCapacity by less than one server, and only by adding a single one", () => {
-  fc.assert(
-    fc.property(worlds, policies, ({ kind, fresh: [count, declared], servers: random }, policy) => {
-      // The worst case: each new or starting game picks the largest map that has been seen.
-      const servers = random.filter((each) => each !== "none");
-      const maps = servers.flatMap(([, capacity, state]) => (state === "Ready" ? [capacity] : []));
-      const largest = Math.max(...maps);
-      const max = Number(policy.maxCapacity);
-      const isStarting = ([, capacity, state]: Exclude<Filled, "none">) =>
-        state === "Scheduled" && capacity === declared;
-      const now = servers.reduce((sum, each) => sum + (isStarting(each) ? largest : each[1]), 0);
-      const size = decide({ kind, fresh: [count, declared], servers }, policy);
-      if (!size || size.replicas === 1 || maps.length === 0 || largest > max || now > max) return;
-      const added = Math.max(0, size.replicas - servers.length);
-      expect(now + added * largest).toBeLessThanOrEqual(added === 1 ? max + Math.max(0, largest - 1) : max);
+/** One round of maps, with some small and some large ones, in blocks or in any order. */
+const rotations = fc
+  .tuple(fc.integer({ min: 8, max: 16 }), fc.integer({ min: 4, max: 10 }), fc.integer({ min: 2, max: 10 }))
+  .chain(([small, factor, length]) =>
+    fc.integer({ min: 1, max: length - 1 }).chain((large) => {
+      const maps = Array.from({ length }, (_, at) => (at < large ? small * factor : small));
+      return fc.oneof(fc.constant(maps), fc.shuffledSubarray(maps, { minLength: length }));
     }),
-    { numRuns: 500 },
+  );
+
+test("with mixed capacities and steady turnover, a fleet serves every request and stays within one server of maxCapacity", () => {
+  fc.assert(
+    fc.property(rotations, fc.integer({ min: 80, max: 90 }), fc.nat(), (maps, serversThatFit, seed) => {
+      const largest = Math.max(...maps);
+      const mean = maps.reduce((sum, each) => sum + each) / maps.length;
+      const max = Math.round(serversThatFit * mean);
+      const random = seededRandom(seed);
+      // No autoscaler can allow for a capacity that it has never seen, so the largest map is first.
+      let next = maps.indexOf(largest);
+      // About 50 matches run at a time, and ten servers are starting.
+      const { asked, refused, peak } = playDay({
+        nextMap: () => maps[next++ % maps.length] ?? 0,
+        template: largest,
+        buffer: Math.round(36 * mean),
+        max,
+        startSeconds: 30,
+        syncSeconds: 30,
+        requestsAt: (second) => (second >= 180 && second % 3 === 0 ? 1 : 0),
+        matchSeconds: () => 75 + 150 * random(),
+        seconds: 900,
+      });
+      expect({ asked, refused }).toEqual({ asked: 240, refused: 0 });
+      expect(peak).toBeLessThan(max + largest);
+    }),
+    { numRuns: 30 },
   );
 });
 

@@ -17,6 +17,7 @@ import {
   strandedServers,
 } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
+import { decideFit } from "./decide-fit.ts";
 import { decideNewServer, isUnused, type NewServer, outdatedSets } from "./decide-new-server.ts";
 import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 
@@ -153,14 +154,11 @@ function duringRollout(situation: Omit<Situation, "leaving">): Size {
   return atMinimum.replicas > size.replicas ? atMinimum : size;
 }
 
-/**
- * How many servers fit under the maximum, even if each of them and of the starting ones turns out to be the largest. The last
- * ones are added one at a time, while a typical server fits. This caution only slows growth, and takes no idle server away.
- */
+/** How many servers fit under the maximum beside the starting ones. The margin for mixed capacities takes no idle server away. */
 function serversThatFit({ capacity, idle, fresh, starting, max }: Omit<Situation, "leaving">): bigint {
-  const room = max - capacity - (idle?.capacity ?? 0n) - starting * (fresh.largest - fresh.capacity);
-  const last = starting === 0n && room >= fresh.capacity ? 1n : 0n;
-  const cautious = (idle?.replicas ?? 0n) + (room >= fresh.largest ? room / fresh.largest : last);
+  const room = max - capacity - (idle?.capacity ?? 0n) + starting * fresh.capacity;
+  const added = decideFit(fresh, room) - starting;
+  const cautious = (idle?.replicas ?? 0n) + (added > 0n ? added : 0n);
   const typical = capacity > max ? 0n : (max - capacity) / fresh.capacity;
   return cautious < typical ? cautious : typical;
 }

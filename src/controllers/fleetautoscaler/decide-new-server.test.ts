@@ -9,20 +9,19 @@ import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
 
 const ready = (...capacities: number[]) => capacities.map((capacity): Filled => [0, capacity]);
 
-test.each<[string, Filled[], bigint, bigint?]>([
+test.each<[string, Filled[], bigint]>([
   ["the template's without servers", [], 100n],
   ["that of the Ready servers", [...ready(4, 4), [0, 100, "Scheduled"]], 4n],
   ["not what an allocation has set", [[0, 4, "Allocated"]], 100n],
   ["the template's if Ready servers have none", ready(0, 0), 100n],
   ["the template's if most Ready servers have none", ready(0, 0, 4), 100n],
   ["not changed by one closed server", ready(0, 4, 4), 4n],
-  ["not changed by one server that has yet to set it", ready(4, 4, 100), 4n, 100n],
-  ["only a little lower for one small server", ready(1, 40, 40, 40), 30n, 40n],
-])("a new server's capacity is %s", (_, servers, capacity, largest = capacity) => {
-  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toEqual({
+  ["not changed by one server that has yet to set it", ready(4, 4, 100), 4n],
+  ["only a little lower for one small server", ready(1, 40, 40, 40), 30n],
+])("a new server's capacity is %s", (_, servers, capacity) => {
+  expect(decideNewServer(viewOf("counter", [0, 100], servers), "counter", "key")).toMatchObject({
     count: 0n,
     capacity,
-    largest,
   });
 });
 
@@ -54,7 +53,8 @@ test.each([
   const start = { metadata: IN_SET, declared: slots(1000), first: slots(first), last: slots(4) };
   const sets = [buildSet("set", 0, {}, { spec: { template: view.fleet.spec.template } })];
   const known = { ...view, sets, servers: () => view.servers().map(inSet), starts: Array(8).fill(start) };
-  expect(decideNewServer(known, "counter", "key", 2000n)).toEqual({ count: 0n, capacity: 4n, largest: 4n });
+  const { capacity, recent } = decideNewServer(known, "counter", "key", 2000n) ?? {};
+  expect([capacity, new Set(recent)]).toEqual([4n, new Set([4n])]);
 });
 
 test("a starting server counts with the capacity that its game will set", () => {
