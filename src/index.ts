@@ -9,7 +9,7 @@
  * await cluster.stop();
  */
 
-export type { EndMatchResult, ListMatchesOptions, Match, MatchOptions } from "./library/match-types.ts";
+export type { EndMatchResult, JoinOptions, ListMatchesOptions, Match, MatchOptions } from "./library/match-types.ts";
 export type {
   ApiObject,
   Condition,

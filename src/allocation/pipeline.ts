@@ -12,10 +12,11 @@ import type { RestorePause } from "./admit/restore-pause.ts";
 import { awaitingLoad } from "./matches/await-load.ts";
 import type { FindPlaces } from "./matches/clusters.ts";
 import { currentServer } from "./matches/current-server.ts";
+import { limitJoins } from "./matches/limit-joins.ts";
 import { type MatchServiceOptions, matchService } from "./matches/match-service.ts";
 import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
 import { restoreKey } from "./matches/restore-key.ts";
-import type { ServeMatches } from "./matches/service.ts";
+import { type Handler, type ServeMatches, withJoins } from "./matches/service.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
 import { Observer, type ObserverOptions } from "./report/observe.ts";
 import { namingStoreFailure, type StoreFailureOptions } from "./report/store-failure.ts";
@@ -31,7 +32,7 @@ export type PipelineOptions = EntryOptions & ClusterOptions & UnknownNamesOption
 export interface Pipeline {
   /** Listeners call this, with a `Call` from `newCall`. */
   readonly allocate: Allocate;
-  /** The calls that find, confirm and end matches. They take none of the steps. */
+  /** The calls that find, join, confirm and end matches. They take none of the steps. */
   readonly matches: ServeMatches;
   /** Counts a request that a listener refused as overloaded, without reading it. */
   readonly onOverload: Observer["refusedUnread"];
@@ -68,7 +69,13 @@ export function pipelineToEngine(
   const observer = new Observer(options);
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
-  const matches = matchService({ ...options, admission: engine.keys.admission, policies: clusters.monitor, restores });
+  const matches = matchService({
+    ...options,
+    admission: engine.keys.admission,
+    policies: clusters.monitor,
+    joinServer: engine.join,
+    restores,
+  });
   const steps = [
     ...entrySteps(observer, options),
     // For a match ID, chooses the key of its current server or of a replacement.
@@ -88,7 +95,10 @@ export function pipelineToEngine(
   const allocate = chain(steps, engine.allocate);
   return {
     allocate: options.isProcessor ? allocate : forCaller(allocate, observer, matches.placesOf, options),
-    matches: matches.serve,
+    matches: withJoins(
+      matches.serve,
+      limitJoins((request, call) => matches.serve("joinMatch", request, call), options),
+    ),
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,
     checkApi: clusters.checkApi,
@@ -98,7 +108,7 @@ export function pipelineToEngine(
 
 /** For a process that passes requests to the processor, which runs `pipelineToEngine`. */
 export function pipelineToProcessor(
-  processor: Runnable & { readonly allocate: Allocate },
+  processor: Runnable & { readonly allocate: Allocate; readonly join: Handler<"joinMatch"> },
   options: EntryOptions & OnDemandOptions,
 ): Pipeline {
   const observer = new Observer(options);
@@ -106,7 +116,7 @@ export function pipelineToProcessor(
   const matches = matchesOnDemand(checkApi, options);
   return {
     allocate: forCaller(chain(entrySteps(observer, options), processor.allocate), observer, matches.placesOf, options),
-    matches: matches.serve,
+    matches: withJoins(matches.serve, limitJoins(processor.join, options)),
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,
     checkApi,

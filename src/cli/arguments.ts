@@ -28,6 +28,28 @@ export function durationMs(text: string): number {
 }
 
 /** 0 means that the system chooses one. */
+/** Parses a duration of whole seconds, up to `max`. */
+export const seconds =
+  (max: number) =>
+  (text: string): number => {
+    const invalid = new InvalidArgumentError(
+      `It must be a duration of whole seconds from 0s to ${max}s, such as 20 or 20s.`,
+    );
+    let value: number;
+    try {
+      value = durationMs(text) / 1000;
+    } catch {
+      throw invalid;
+    }
+    if (!Number.isInteger(value) || value < 0 || value > max) throw invalid;
+    return value;
+  };
+
+export function nonEmpty(text: string): string {
+  if (text === "") throw new InvalidArgumentError("It must not be empty.");
+  return text;
+}
+
 export function port(text: string): number {
   const number = Number(text);
   if (!/^\d+$/.test(text) || number > 65535) throw new InvalidArgumentError("It must be a port from 0 to 65535.");

@@ -36,7 +36,7 @@ import { pageNotFound } from "#net/http/respond.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { allocationOpenApi } from "./allocation-openapi.ts";
-import { serveMatchCall } from "./match-calls.ts";
+import { callerOf, serveMatchCall } from "./match-calls.ts";
 
 const KIND = "GameServerAllocation";
 const PLURAL = "gameserverallocations";
@@ -70,7 +70,8 @@ export function allocationGroup(options: Options): ApiGroup {
     ],
     openApi: allocationOpenApi,
     handle: (request) =>
-      (options.matches && serveMatchCall(request, options.matches, options.clock)) ?? serve(request, options, waitsEnd),
+      (options.matches && serveMatchCall(request, { serve: options.matches, waitsEnd, clock: options.clock })) ??
+      serve(request, options, waitsEnd),
   };
 }
 
@@ -84,8 +85,7 @@ async function serve(request: ApiRequest, options: Options, waitsEnd?: AbortSign
   const { query, signal } = request;
   const dryRun = isDryRun(dryRunValues(query));
   const warnings = checkFields(request, countMistakes);
-  // API Priority and Fairness always exempts this group.
-  const caller = { viaApiServer: true, holdsApiSlot: !request.user.groups.includes("system:masters") };
+  const caller = callerOf(request);
   const timing = arrivingNow(clock, timeoutOf(query) || undefined);
   const outcome = await allocate(allocation, newCall(allocation, { timing, signal, waitsEnd, dryRun, caller }, clock));
   if (outcome.type === "allocated") return created(outcome.response, warningHeaders(warnings));

@@ -12,6 +12,7 @@ import { StadionError, type StadionErrorCode } from "#operations/errors.ts";
 import { changeImages } from "#operations/images.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { joinMatch } from "./join-match.ts";
 import { get, logs, remove } from "./objects.ts";
 import { allocate, apply, callMatches, createToken, waitForFleet } from "./operations.ts";
 import { BOOLEAN, COMMAND, check, checkOptions, OBJECT, TEXT } from "./parameters.ts";
@@ -44,7 +45,17 @@ export class ClusterHost {
         this.#starting = this.#start(params.options);
         return { id, result: await this.#starting };
       }
-      const operation = { apply, waitForFleet, allocate, callMatches, createToken, get, logs, delete: remove }[method];
+      const operation = {
+        apply,
+        waitForFleet,
+        allocate,
+        callMatches,
+        joinMatch,
+        createToken,
+        get,
+        logs,
+        delete: remove,
+      }[method];
       return {
         id,
         result: await this.#connected((connection) => operation(connection, params, this.#stopping.signal)),

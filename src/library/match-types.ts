@@ -1,4 +1,4 @@
-/** Public types of the calls that find, confirm and end matches. */
+/** Public types of the calls that find, join, confirm and end matches. */
 
 /** It needs `matchId`, `world`, or `gameServerName` with `matchUid`. All given fields must match. */
 export interface MatchOptions {
@@ -14,9 +14,22 @@ export interface MatchOptions {
   readonly matchUid?: string;
 }
 
+export interface JoinOptions {
+  /** They all get a seat, or none does. One who is already listed needs no further seat. */
+  readonly players: readonly string[];
+  /** Default: `players`. */
+  readonly list?: string;
+  /** A seat is freed unless the game confirms it in this time. Default: 30. */
+  readonly holdSeconds?: number;
+}
+
 export interface ListMatchesOptions extends Pick<MatchOptions, "namespace" | "fleet" | "region"> {
   /** A match must have all of these. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** A match must have at least this many free seats in `list`. */
+  readonly freeSeats?: number;
+  /** For `freeSeats`. Default: `players`. */
+  readonly list?: string;
   /** Includes the values of lists, such as seats. Default: false. */
   readonly includeValues?: boolean;
 }
@@ -26,6 +39,8 @@ export interface Match {
   /** Only a running match has addresses and ports. */
   readonly state: "Loading" | "Running" | "Ended";
   readonly matchId: string;
+  /** The label values of all the match IDs that its server remembers. */
+  readonly matchIdLabels: readonly string[];
   readonly world: string;
   readonly fleet: string;
   readonly gameServerName: string;

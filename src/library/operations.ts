@@ -31,6 +31,7 @@ import {
   COUNT,
   check,
   checkOptions,
+  MATCH_NAME,
   MILLISECONDS,
   NAME,
   NAMES,
@@ -196,16 +197,16 @@ export function callMatches(
   const request =
     call === "listMatches"
       ? {
-          ...checkOptions<ListMatchesOptions>(options, { ...scope, labels: OBJECT, includeValues: BOOLEAN }),
+          ...checkOptions<ListMatchesOptions>(options, {
+            ...scope,
+            labels: OBJECT,
+            freeSeats: COUNT,
+            list: NAME,
+            includeValues: BOOLEAN,
+          }),
           pageToken,
         }
-      : checkOptions<MatchOptions>(options, {
-          ...scope,
-          matchId: NAME,
-          world: NAME,
-          gameServerName: NAME,
-          matchUid: NAME,
-        });
+      : checkOptions<MatchOptions>(options, MATCH_NAME);
   return sendMatchCall(transport, call as MatchCallName, request, signal);
 }
 

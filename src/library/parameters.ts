@@ -2,6 +2,7 @@
 import { inspect } from "node:util";
 import { isJsonObject } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
+import type { MatchOptions } from "./match-types.ts";
 
 interface Rule {
   readonly expected: string;
@@ -33,6 +34,17 @@ export const BOOLEAN: Rule = { expected: "true or false", accepts: (value) => ty
 export const COMMAND: Rule = {
   expected: "an array of strings: a program and its arguments",
   accepts: (value) => Array.isArray(value) && NAME.accepts(value[0]) && value.every(TEXT.accepts),
+};
+
+/** The fields that name one match. */
+export const MATCH_NAME: Readonly<Record<keyof MatchOptions, Rule>> = {
+  namespace: NAME,
+  fleet: NAME,
+  region: NAME,
+  matchId: NAME,
+  world: NAME,
+  gameServerName: NAME,
+  matchUid: NAME,
 };
 
 export function check(field: string, value: unknown, { expected, accepts }: Rule): void {

@@ -9,6 +9,7 @@ export interface HostRequest {
     | "waitForFleet"
     | "allocate"
     | "callMatches"
+    | "joinMatch"
     | "createToken"
     | "get"
     | "logs"

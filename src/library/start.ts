@@ -41,6 +41,7 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
       waitForFleet: (name, options = {}) => host.call("waitForFleet", { name, options }),
       allocate: (options = {}) => host.call("allocate", { options }),
       getMatch: (options) => host.call("callMatches", { call: "getMatch", options }),
+      joinMatch: (match, options) => host.call("joinMatch", { match, options }),
       listMatches: (options = {}) => listMatches(host, options),
       // The responses have more fields, which only clients of several clusters need.
       confirm: async (options) => {

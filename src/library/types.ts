@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Public types. They import only each other, so that the package's declarations need no other package. */
-import type { EndMatchResult, ListMatchesOptions, Match, MatchOptions } from "./match-types.ts";
+import type { EndMatchResult, JoinOptions, ListMatchesOptions, Match, MatchOptions } from "./match-types.ts";
 import type { ObjectOf } from "./object-types.ts";
 
 export interface StartOptions {
@@ -146,6 +146,11 @@ export interface LocalCluster extends ClusterEndpoints, AsyncDisposable {
   getMatch(options: MatchOptions): Promise<Match>;
   /** The matches that have not ended. */
   listMatches(options?: ListMatchesOptions): AsyncIterable<Match>;
+  /**
+   * Holds seats in a running match, which can be a result of `allocate` or of another match call. Rejects with the reason
+   * `MATCH_FULL`, `MATCH_UNAVAILABLE`, `SERVER_ENDED` or `MATCH_NOT_FOUND`.
+   */
+  joinMatch(match: MatchOptions | Match | Allocation, options: JoinOptions): Promise<Match>;
   /** Stops a match's claim timeout. Rejects with the reason `SERVER_ENDED` or `MATCH_NOT_FOUND` if it is too late. */
   confirm(options: MatchOptions): Promise<{ readonly gameServerName: string }>;
   /** Shuts a match's server down. Rejects with the reason `SERVER_SHARED` if it hosts other matches too. */

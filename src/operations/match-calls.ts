@@ -1,4 +1,5 @@
 /** Calls the match service through the Kubernetes API. */
+import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type MatchCallName, matchCallPath } from "#api/allocation/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isNotFound } from "#api/meta/status.ts";
@@ -14,12 +15,20 @@ export async function callMatches(
   signal: AbortSignal,
 ): Promise<JsonObject> {
   const response = (await transport
-    .exchange({ method: "POST", path: matchCallPath(namespace, call), body: request as JsonObject, signal })
+    .exchange({
+      method: "POST",
+      path: matchCallPath(namespace, call),
+      body: request as JsonObject,
+      // A join can wait for a load.
+      ...(call === "joinMatch" && { timeoutMs: RESPONSE_TIMEOUT_MS }),
+      signal,
+    })
     .catch((cause: unknown) => {
       if (!isNotFound(cause) || errorInfoIn(cause)) throw cause;
-      throw new StadionError("Refused", "the cluster cannot look for matches: upgrade Stadion there", { cause });
+      const what = call === "joinMatch" ? "join" : "look for";
+      throw new StadionError("Refused", `the cluster cannot ${what} matches: upgrade Stadion there`, { cause });
     })) as JsonObject;
-  if (call === "getMatch") return withIntegers(response);
+  if (call === "getMatch" || call === "joinMatch") return withIntegers(response);
   return call === "listMatches"
     ? { ...response, matches: (response.matches as JsonObject[]).map(withIntegers) }
     : response;

@@ -1,9 +1,7 @@
 /** The shorthand for holding seats that `stadion allocate` and `start()` share. Malformed fields are left for the API to reject. */
+import { DEFAULT_HOLD_SECONDS, DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { StadionError } from "./errors.ts";
-
-export const DEFAULT_SEAT_LIST = "players";
-export const DEFAULT_HOLD_SECONDS = 30;
 
 export interface Seats {
   readonly players: readonly string[];

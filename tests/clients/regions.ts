@@ -4,6 +4,7 @@ import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished } from "vitest";
 import { overloaded } from "#allocation/failure.ts";
+import type { Handler } from "#allocation/matches/service.ts";
 import { type Allocate, type Outcome, refused } from "#allocation/outcome.ts";
 import { pipelineToProcessor } from "#allocation/pipeline.ts";
 import { clientContext } from "#allocation/route/client-secret.ts";
@@ -115,9 +116,10 @@ export class Region {
     const loads = createLoadController({ ...shared, informers: { gameServers }, recorder, workers: 1 });
     const allocate: Allocate = async (request, call) =>
       this.overloads-- > 0 ? refused(overloaded("requests")) : processor.allocate(request, call);
+    const join: Handler<"joinMatch"> = (request, call) => processor.matches("joinMatch", request, call);
     const countCall = (result: CallResult): void => void this.counted.push(result);
     const replicas = Array.from({ length: REPLICAS }, () =>
-      pipelineToProcessor({ name: "processor", run: aborted, allocate }, { ...shared, countCall }),
+      pipelineToProcessor({ name: "processor", run: aborted, allocate, join }, { ...shared, countCall }),
     );
     this.#run([
       store,

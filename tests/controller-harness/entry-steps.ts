@@ -7,5 +7,7 @@ import { gates } from "./embedded-api.ts";
 
 /** Defaults, validates and limits requests before `allocate`, as every process does. Nothing is reported. */
 export const withEntrySteps = (allocate: Allocate, clock: Clock): Allocate =>
-  pipelineToProcessor({ name: "test", run: async () => {}, allocate }, { client: {} as Client, gates, clock, log })
-    .allocate;
+  pipelineToProcessor(
+    { name: "test", run: async () => {}, allocate, join: () => Promise.reject(new Error("no joins")) },
+    { client: {} as Client, gates, clock, log },
+  ).allocate;

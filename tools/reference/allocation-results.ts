@@ -29,6 +29,8 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
   WORLD_FULL: [["The world has no room.", UNALLOCATED]],
   WORLD_UNAVAILABLE: [["The world takes no players now.", UNALLOCATED]],
   WORLD_NOT_FOUND: [["The world does not exist.", UNALLOCATED]],
+  MATCH_FULL: [["The match has no room for the party that [joins](matches.md#join) it.", UNALLOCATED]],
+  MATCH_UNAVAILABLE: [["The match runs, but takes no players now.", UNALLOCATED]],
   CONTENTION: [["Other writers kept every matching server busy.", noServer("Contention")]],
   OVERLOADED: [
     ["The request cannot be served in time, or a [limit](limits.md#allocator) was reached.", overloaded("")],

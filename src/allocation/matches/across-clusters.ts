@@ -296,6 +296,10 @@ export class AcrossClusters implements Handlers {
     return this.#local("awaitLoad", request, call);
   }
 
+  locateMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    return this.#local("locateMatch", request, call);
+  }
+
   abandonLoad(request: MatchRequest, call: MatchCall): Promise<AbandonLoadResponse> {
     return this.#local("abandonLoad", request, call);
   }

@@ -237,6 +237,7 @@ test("in front of the processor, a replica watches servers only from its first c
     {
       name: "processor",
       run: aborted,
+      join: (request, call) => processor.matches("joinMatch", request, call),
       allocate: async (request, call) =>
         unwrap(request, wrap("", await processor.allocate(fromRequest(toRequest(request), gates), call))),
     },

@@ -1,7 +1,7 @@
 /** Validates the requests of the match service. A field that is dropped would widen a request, so unknown ones are refused. */
 
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
-import { MAX_KEY_LENGTH } from "#api/allocation/limits.ts";
+import { MAX_HELD_BYTES, MAX_HOLD_SECONDS, MAX_KEY_LENGTH } from "#api/allocation/limits.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import { isDns1123Label, isDns1123Subdomain, isLabelValue, isQualifiedName } from "#api/meta/names.ts";
 import { ANNOTATIONS_MAX_BYTES } from "#api/meta/object.ts";
@@ -10,6 +10,8 @@ import { badRequest } from "#api/meta/status.ts";
 import {
   type CheckMatchesRequest,
   CheckMatchesRequestSchema,
+  type JoinMatchRequest,
+  JoinMatchRequestSchema,
   type ListMatchesRequest,
   ListMatchesRequestSchema,
   type MatchRequest,
@@ -19,6 +21,7 @@ import { isPosition } from "#rules/match/decide-match.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
 import { isDerivedKey } from "./decide-key-chain.ts";
+import { nameIn } from "./local-joins.ts";
 import { type Input, MAX_CHECKED, MAX_PAGE_SIZE, type Method } from "./service.ts";
 
 export const MAX_LABELS = 32;
@@ -45,6 +48,7 @@ export function checkRequest(request: Input<Method>): void {
   if ("fleet" in request) check("fleet", request.fleet, isLabelValue);
   if (request.$typeName === CheckMatchesRequestSchema.typeName) checkCount(request);
   else if (request.$typeName === ListMatchesRequestSchema.typeName) checkList(request);
+  else if (request.$typeName === JoinMatchRequestSchema.typeName) checkJoin(request);
   else checkName(request);
 }
 
@@ -52,6 +56,19 @@ export function checkRequest(request: Input<Method>): void {
 function checkCount({ matches }: CheckMatchesRequest): void {
   const count = Object.keys(matches).length;
   if (count > MAX_CHECKED) throw badRequest(`matches: at most ${MAX_CHECKED} are allowed, got ${count}`);
+}
+
+function checkJoin(request: JoinMatchRequest): void {
+  const { players, list, holdSeconds } = request;
+  checkName(nameIn(request));
+  check("list", list, atMost(MAX_KEY_LENGTH));
+  if (players.length === 0) throw badRequest("players: at least one is required");
+  const empty = players.indexOf("");
+  if (empty >= 0) throw badRequest(`players[${empty}]: must not be empty`);
+  const bytes = Buffer.byteLength(JSON.stringify(players));
+  if (bytes > MAX_HELD_BYTES) throw badRequest(`players: must total at most ${MAX_HELD_BYTES} bytes, got ${bytes}`);
+  if (holdSeconds < 0 || holdSeconds > MAX_HOLD_SECONDS)
+    throw badRequest(`holdSeconds must be from 0 to ${MAX_HOLD_SECONDS}, got ${holdSeconds}`);
 }
 
 function checkName({ matchId, world, gameServerName, matchUid, key, generation }: MatchRequest): void {
@@ -67,7 +84,10 @@ function checkName({ matchId, world, gameServerName, matchUid, key, generation }
     throw badRequest("matchId, world, or gameServerName with matchUid is required");
 }
 
-function checkList({ labels, pageSize, pageToken }: ListMatchesRequest): void {
+function checkList({ labels, freeSeats, list, pageSize, pageToken }: ListMatchesRequest): void {
+  if (freeSeats < 0) throw badRequest(`freeSeats must be 0 or more, got ${freeSeats}`);
+  if (list && !freeSeats) throw badRequest(`list: ${shown(list)}: needs freeSeats`);
+  check("list", list, atMost(MAX_KEY_LENGTH));
   const entries = Object.entries(labels);
   if (entries.length > MAX_LABELS) throw badRequest(`labels: at most ${MAX_LABELS} are allowed, got ${entries.length}`);
   for (const [key, value] of entries) {

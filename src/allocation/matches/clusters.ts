@@ -1,5 +1,6 @@
 /** The places where a namespace's matches can be: the namespace itself, and wherever its policies lead. */
 import { Code, ConnectError, createClient, type Transport } from "@connectrpc/connect";
+import { MAX_LOAD_SECONDS, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { shown } from "#api/meta/quote.ts";
 import {
   clusterNameOf,
@@ -16,7 +17,22 @@ import { fromErrorInfos } from "../protocol/details.ts";
 import type { ClusterMonitor } from "../route/cluster-monitor.ts";
 import { RemoteCluster } from "../route/remote-cluster.ts";
 import { withPort } from "../route/remote-endpoint.ts";
-import { type Input, type MatchCall, type Method, type Output, refusal, type ServeMatches } from "./service.ts";
+import { filteringFreeSeats } from "./free-seats.ts";
+import { noSeats, seatsMayBeHeld } from "./join-errors.ts";
+import {
+  type Input,
+  MAX_CALL_MS,
+  type MatchCall,
+  type Method,
+  type Output,
+  reasonOf,
+  refusal,
+  type ServeMatches,
+  withJoins,
+} from "./service.ts";
+
+/** How long another cluster has for a join whose caller has no deadline: the longest load, and then the write. */
+const MAX_JOIN_MS = MAX_LOAD_SECONDS * 1000 + RESPONSE_TIMEOUT_MS;
 
 /** One namespace in one cluster, and the way to call its match service. */
 export interface Place {
@@ -106,10 +122,49 @@ function remoteMatches(name: string, cluster: RemoteCluster): ServeMatches {
     }
     throw failureIn(name, last);
   };
-  return (method, request, call) =>
-    method === "resolveMatch" && request.forwarded?.cacheOnly
+  const list = filteringFreeSeats((request, call) => serve("listMatches", request, call));
+  const others = ((method, request, call) => {
+    if (method === "listMatches") return list(request as Input<"listMatches">, call);
+    return method === "resolveMatch" && request.forwarded?.cacheOnly
       ? cluster.observeLookup(call.deadline.remainingMs, () => serve(method, request, call))
       : serve(method, request, call);
+  }) as ServeMatches;
+  return withJoins(others, (request, call) => joinIn(name, cluster, request, call));
+}
+
+/** Sends a join once, to the first endpoint that connects. After a lost response, a second one's refusal would prove nothing. */
+async function joinIn(
+  name: string,
+  cluster: RemoteCluster,
+  request: Input<"joinMatch">,
+  { deadline, signal }: MatchCall,
+): Promise<Output<"joinMatch">> {
+  const endpoints = await cluster.endpoints().catch((error: unknown) => Promise.reject(failureIn(name, error)));
+  // The rest of the time is for the response, so that a refusal at the deadline reaches the caller.
+  const limit = deadline.atMost(Math.min(MAX_JOIN_MS, deadline.remainingMs * 0.9));
+  let last: unknown;
+  for (const [at, endpoint] of endpoints.entries()) {
+    try {
+      await endpoint.connect(limit.atMost(MAX_CALL_MS).remainingMs / (endpoints.length - at), signal);
+    } catch (error) {
+      last = error;
+      continue;
+    }
+    return limit
+      .run(signal, (own) => send(endpoint.transport as Transport, "joinMatch", request, limit.remainingMs, own))
+      .catch((error: unknown) => Promise.reject(joinFailureIn(name, error)));
+  }
+  throw failureIn(name, last);
+}
+
+/** Only an error that the other allocator has written shows that it holds no seats. */
+function joinFailureIn(cluster: string, cause: unknown): Refusal {
+  const info = cause instanceof ConnectError ? fromErrorInfos(cause.findDetails(ErrorInfoSchema)) : undefined;
+  if (info?.reason === "MATCH_FULL" || info?.reason === "MATCH_UNAVAILABLE")
+    return noSeats(info.reason, (cause as ConnectError).rawMessage, info.metadata);
+  const known = failureIn(cluster, cause);
+  const isRefused = info ? info.reason !== "OUTCOME_UNKNOWN" : reasonOf(known) === "BAD_POLICY";
+  return isRefused ? known : seatsMayBeHeld(known.message);
 }
 
 function send<M extends Method>(

@@ -22,6 +22,7 @@ import {
   MarkMatchResponseSchema,
   type Match,
   type MatchRequest,
+  MatchSchema,
   type ResolveMatchResponse,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
@@ -38,14 +39,16 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
-import { type MarkChange, markOf, mayHavePlayers, nonceOf } from "#rules/match/marks.ts";
+import { isWhollyReplaced, type MarkChange, markOf, mayHavePlayers, nonceOf } from "#rules/match/marks.ts";
 import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Admission, CallKind } from "../admit/admission.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
+import { hasFreeSeats, seatsIn } from "./free-seats.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import type { LocalEnds } from "./local-ends.ts";
+import type { Lookups } from "./local-joins.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "./match-message.ts";
 import {
@@ -136,12 +139,33 @@ export class LocalMatches implements Handlers {
     return this.#ends.check(request, call);
   }
 
+  /** It needs no permission, so it shows only what `resolveMatch` does. */
+  async locateMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    const { state, fleet, gameServerName, matchUid, generation, startedAt, endReason } = await this.getMatch(
+      request,
+      call,
+    );
+    return create(MatchSchema, { state, fleet, gameServerName, matchUid, generation, startedAt, endReason });
+  }
+
+  /** Joins have reads of their own, because each refusal makes one. */
+  lookupsForJoins(): Lookups {
+    const reads = new FreshReads(this.#client, { slots: 8, perSecond: 200 }, this.#clock);
+    return {
+      cached: (request) => this.#cached(request),
+      read: (request, call) => this.#read(request, reads, call),
+      best: (request, found) => this.#best(request, found, false),
+    };
+  }
+
   async listMatches(request: ListMatchesRequest): Promise<ListMatchesResponse> {
     const wanted = Object.entries(request.labels);
     const matches = this.#index
       .after(request.namespace, request.fleet, request.pageToken)
       .filter(({ server }) => wanted.every(([key, value]) => server.metadata.labels?.[key] === value))
-      .filter((match) => !isReplaced(match))
+      .filter(
+        (match) => !isWhollyReplaced(match.server) && hasFreeSeats(request, (name) => seatsIn(match.server, name)),
+      )
       .map((match) => runningMessage(match, request.includeValues));
     const { page, hasMore } = fillPage(matches, request.pageSize || DEFAULT_PAGE_SIZE);
     const last = hasMore ? page.at(-1) : undefined;
@@ -337,13 +361,6 @@ export class LocalMatches implements Handlers {
     const isCached = (): boolean => !this.#index.running(query).some(({ server }) => isNewerVersion(stored, server));
     return this.#index.until(query, isCached, call.deadline.minus(CACHE_WAIT_MS).atMost(CACHE_WAIT_MS), call.signal);
   }
-}
-
-/** True if every match on the server has moved to another. */
-function isReplaced({ names: { marks, world }, server }: RunningMatch): boolean {
-  if (!marks || world) return false;
-  const { labels, isComplete } = readMatch(server).hosted;
-  return isComplete && labels.length > 0 && labels.every((label) => marks.get(label)?.replaced);
 }
 
 /** The server with the mark added. Undefined if it already has it. */

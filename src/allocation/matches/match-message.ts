@@ -42,6 +42,7 @@ export function runningMessage({ names, server }: RunningMatch, includeValues: b
   const { isLoading, pendingLoad } = readMatch(server);
   return create(MatchSchema, {
     ...fieldsOf(names),
+    matchIdLabels: names.matchLabels.slice(),
     state: isLoading ? "Loading" : "Running",
     // A server that does not load is shut down, so no player may be on the way.
     ...(!pendingLoad && {
@@ -132,7 +133,8 @@ export function fillPage(matches: Iterable<Match>, size: number): { page: Match[
     page.push(match);
     for (const texts of [match.labels, match.annotations])
       for (const key in texts) characters += key.length + (texts[key]?.length ?? 0);
-    for (const { values } of Object.values(match.lists)) for (const value of values) characters += value.length;
+    for (const values of [match.matchIdLabels, ...Object.values(match.lists).map((list) => list.values)])
+      for (const value of values) characters += value.length;
   }
   return { page, hasMore: false };
 }

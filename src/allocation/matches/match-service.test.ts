@@ -12,8 +12,8 @@ import { matchCaller, openMatches } from "#tests/controller-harness/matches.ts";
 import { timed } from "#tests/controller-harness/scripted-places.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { wireAllocator } from "../wire-allocator.ts";
-import { MAX_CALL_MS } from "./match-service.ts";
 import { matchesOnDemand } from "./on-demand.ts";
+import { MAX_CALL_MS } from "./service.ts";
 
 const match = { fleet: "arena", matchId: "m" };
 

@@ -4,22 +4,21 @@ import { oneLine } from "#api/meta/printable.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { TIMED_OUT } from "#runtime/deadline.ts";
 import type { Admission } from "../admit/admission.ts";
 import type { RestorePause } from "../admit/restore-pause.ts";
-import type { EngineMetrics } from "../write/engine.ts";
+import type { EngineMetrics, JoinServer } from "../write/engine.ts";
 import { AcrossClusters } from "./across-clusters.ts";
 import { CheckBudget } from "./check-budget.ts";
 import { checkRequest } from "./check-request.ts";
 import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
+import { joinAcrossClusters } from "./join-across-clusters.ts";
 import { ListBudget } from "./list-budget.ts";
 import { LocalEnds, type ServerCache } from "./local-ends.ts";
+import { LocalJoins } from "./local-joins.ts";
 import { LocalMatches } from "./local-matches.ts";
 import { MatchIndex } from "./match-index.ts";
-import { DEFAULT_PAGE_SIZE, refusal, type ServeMatches, serving } from "./service.ts";
+import { DEFAULT_PAGE_SIZE, type MatchCall, type ServeMatches, serving, withinLimit, withJoins } from "./service.ts";
 
-/** The longest that a call may take, even if its caller would wait longer. */
-export const MAX_CALL_MS = 10_000;
 const MAX_CALLER_LENGTH = 128;
 
 export interface MatchServiceOptions {
@@ -27,6 +26,8 @@ export interface MatchServiceOptions {
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready"> & ServerCache;
   readonly admission: Admission;
   readonly policies: Policies;
+  /** Absent in front of the processor, which serves the joins. */
+  readonly joinServer?: JoinServer | undefined;
   readonly restores?: RestorePause | undefined;
   readonly metrics?: Pick<EngineMetrics, "abandoned"> | undefined;
   readonly clock: Clock;
@@ -38,18 +39,23 @@ export interface Matches {
 }
 
 export function matchService(options: MatchServiceOptions): Matches & { readonly index: MatchIndex } {
-  const { client, admission, gameServers, policies, restores, metrics, clock } = options;
+  const { client, admission, gameServers, policies, joinServer, restores, metrics, clock } = options;
   const index = new MatchIndex(clock, () => gameServers.isStale === true);
   gameServers.addHandler(index);
   const ends = new LocalEnds(index, gameServers, clock);
-  const inCluster = serving(new LocalMatches(index, ends, client, admission, clock, () => metrics?.abandoned()));
+  const matches = new LocalMatches(index, ends, client, admission, clock, () => metrics?.abandoned());
+  const joins = joinServer && new LocalJoins(index, matches.lookupsForJoins(), joinServer, clock);
+  const inCluster = joins ? withJoins(serving(matches), (...all) => joins.join(...all)) : serving(matches);
   const local: ServeMatches = async (method, request, call) => {
     if (!gameServers.synced) await gameServers.ready();
     restores?.throwIfPaused();
     return inCluster(method, request, call);
   };
   const placesOf = findPlaces(local, policies);
-  const across = serving(new AcrossClusters(local, placesOf, clock));
+  const across = withJoins(
+    serving(new AcrossClusters(local, placesOf, clock)),
+    joinAcrossClusters(local, placesOf, clock),
+  );
   const budget = new ListBudget(clock);
   const checks = new CheckBudget(clock);
 
@@ -59,20 +65,14 @@ export function matchService(options: MatchServiceOptions): Matches & { readonly
     const { forwarded } = request;
     const names = [forwarded?.caller ?? [], call.callerName].flat();
     const callerName = names.map((name) => oneLine(name.slice(0, MAX_CALLER_LENGTH).toWellFormed())).join(" via ");
-    const deadline = call.deadline.atMost(MAX_CALL_MS);
-    const run = (signal: AbortSignal) =>
-      (forwarded ? local : across)(method, request, { ...call, deadline, signal, callerName });
-    return deadline
-      .run(call.signal, (signal) =>
-        "pageSize" in request
-          ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(signal))
-          : run(signal),
-      )
-      .catch((error: unknown) => {
-        throw error === TIMED_OUT
-          ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")
-          : error;
-      });
+    const run = (own: MatchCall) => (forwarded ? local : across)(method, request, { ...own, callerName });
+    // A join that is cut off could not be reported as refused.
+    if (method === "joinMatch") return run(call);
+    return withinLimit(call, (limited) =>
+      "pageSize" in request
+        ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(limited))
+        : run(limited),
+    );
   };
   return { serve, placesOf, index };
 }

@@ -5,6 +5,7 @@ import type { Permission } from "#api/allocation/permissions.ts";
 import { shown } from "#api/meta/quote.ts";
 import type { StatusReason } from "#api/meta/status.ts";
 import { type MatchRequest, MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
 import { Refusal, statusFailure } from "../failure.ts";
@@ -26,12 +27,35 @@ export interface MatchCall extends Call {
 /** Makes one call of the match service. Rejects with an error that `failureOf` can describe. */
 export type ServeMatches = <M extends Method>(method: M, request: Input<M>, call: MatchCall) => Promise<Output<M>>;
 
-export type Handlers = { readonly [M in Method]: (request: Input<M>, call: MatchCall) => Promise<Output<M>> };
+export type Handler<M extends Method> = (request: Input<M>, call: MatchCall) => Promise<Output<M>>;
+
+/** A join is served apart from the other calls, because it needs the engine. See `withJoins`. */
+export type Handlers = { readonly [M in Exclude<Method, "joinMatch">]: Handler<M> };
 
 export const serving =
   (handlers: Handlers): ServeMatches =>
   (method, request, call) =>
-    handlers[method](request, call);
+    (handlers as { readonly [M in Method]: Handler<M> })[method](request, call);
+
+/** Sends joins to `join`, and the other calls to `serve`. */
+export const withJoins = (serve: ServeMatches, join: Handler<"joinMatch">): ServeMatches =>
+  ((method, request, call) =>
+    method === "joinMatch" ? join(request as Input<"joinMatch">, call) : serve(method, request, call)) as ServeMatches;
+
+/** The longest that a call may take, even if its caller would wait longer. A join's wait for a load and its write are exempt. */
+export const MAX_CALL_MS = 10_000;
+
+/** Runs `step` with a signal that aborts at the call's deadline or after `MAX_CALL_MS`, and then rejects with `UNAVAILABLE`. */
+export function withinLimit<T>(call: MatchCall, step: (limited: MatchCall) => Promise<T>): Promise<T> {
+  const deadline = call.deadline.atMost(MAX_CALL_MS);
+  return deadline
+    .run(call.signal, (signal) => step({ ...call, deadline, signal }))
+    .catch((error: unknown) => {
+      throw error === TIMED_OUT
+        ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")
+        : error;
+    });
+}
 
 /** The permission that each call needs. The other calls need only the right to allocate. */
 export const NEEDED_PERMISSION: Readonly<Partial<Record<Method, Permission>>> = {

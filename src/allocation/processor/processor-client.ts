@@ -1,18 +1,22 @@
-/** Sends allocation requests in batches to the leading processor, or to a standby while no leader responds. */
+/** Sends allocations and joins in batches to the leading processor, or to a standby while no leader responds. */
 import { randomUUID } from "node:crypto";
 import { toBinary } from "@bufbuild/protobuf";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import { MAX_LOAD_SECONDS } from "#api/allocation/limits.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import type { ResponseWrapper } from "#proto/gen/allocation/processor_pb.ts";
+import { type JoinMatchRequest, JoinMatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { type Call, waitSecondsOf } from "../call.ts";
-import { failure, failureOf, isOverload } from "../failure.ts";
+import { failure, failureOf, isOverload, statusFailure } from "../failure.ts";
+import { joinFailure } from "../matches/join-errors.ts";
+import type { Handler } from "../matches/service.ts";
 import { type Allocate, cancelled, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { toRequest } from "../protocol/request.ts";
 import { findProcessor, isResponding, SILENCE_MS, withLastResult } from "./find-processor.ts";
 import { ProcessorStream, type StreamOptions } from "./processor-stream.ts";
-import { unwrap } from "./protocol.ts";
+import { unwrap, unwrapJoin } from "./protocol.ts";
 
 export interface ProcessorClientOptions extends StreamOptions {
   /** The current `ip:port` of every processor. */
@@ -21,12 +25,20 @@ export interface ProcessorClientOptions extends StreamOptions {
   readonly log: Logger;
 }
 
-interface Pending {
-  readonly allocation: GameServerAllocation;
-  readonly call: Call;
-  readonly request: AllocationRequest;
+/** An allocation or a join, ready to be sent. */
+interface Sendable<Response> {
+  readonly payload: { readonly request: AllocationRequest } | { readonly join: JoinMatchRequest };
   readonly bytes: number;
-  readonly settle: (outcome: Outcome) => void;
+  /** How long the processor may hold it before it writes. */
+  readonly waitSeconds: number;
+  /** Sending it twice takes no second server or seat. */
+  readonly isRepeatable: boolean;
+  readonly unwrap: (response: ResponseWrapper) => Outcome<Response>;
+}
+
+interface Pending extends Sendable<unknown> {
+  readonly call: Call;
+  readonly settle: (outcome: Outcome<unknown>) => void;
   /** Where it was last sent. */
   stream?: ProcessorStream;
   /** The earlier streams whose processors may have allocated for its key. */
@@ -36,6 +48,10 @@ interface Pending {
 const LOST = failed(
   failure("Unavailable", "lost the connection to the processor; a server may have been allocated"),
   true,
+);
+
+const NO_JOINS = refused(
+  statusFailure("ServiceUnavailable", "the processor cannot join matches: it runs Agones or an earlier Stadion"),
 );
 
 /** A request's own wait is added to this. */
@@ -50,6 +66,17 @@ export class ProcessorClient implements Runnable {
   readonly name = "processor client";
   /** Takes valid requests. While no processor serves, they are queued. */
   readonly allocate: Allocate = (allocation, call) => this.#allocate(allocation, call).catch(outcomeOfError);
+  /** The same for a join, which rejects as the match service does. */
+  readonly join: Handler<"joinMatch"> = async (join, call) => {
+    const bytes = toBinary(JoinMatchRequestSchema, join).length;
+    const waitSeconds = Math.ceil(Math.min(MAX_LOAD_SECONDS, call.deadline.remainingMs / 1000));
+    const outcome = await this.#send(
+      { payload: { join }, bytes, waitSeconds, isRepeatable: true, unwrap: unwrapJoin },
+      call,
+    );
+    if (outcome.type === "allocated") return outcome.response;
+    throw joinFailure(outcome);
+  };
   readonly #options: ProcessorClientOptions;
   /** Both by request ID, in arrival order. */
   #queued = new Map<string, Pending>();
@@ -119,29 +146,39 @@ export class ProcessorClient implements Runnable {
   }
 
   async #allocate(allocation: GameServerAllocation, call: Call): Promise<Outcome> {
+    const request = toRequest(allocation);
+    const sendable = {
+      payload: { request },
+      // Encoding here also keeps a request that cannot be encoded from breaking the shared stream.
+      bytes: toBinary(AllocationRequestSchema, request).length,
+      waitSeconds: waitSecondsOf(call),
+      isRepeatable: request.idempotencyKey !== "",
+      unwrap: (response: ResponseWrapper) => unwrap(allocation, response),
+    };
+    return this.#send(sendable, call);
+  }
+
+  async #send<Response>(sendable: Sendable<Response>, call: Call): Promise<Outcome<Response>> {
     const { signal } = call;
     if (signal.aborted) return refused(failureOf(signal.reason));
     const id = randomUUID();
-    const request = toRequest(allocation);
-    // Encoding here also keeps a request that cannot be encoded from breaking the shared stream.
-    const bytes = toBinary(AllocationRequestSchema, request).length;
-    const { promise, resolve: settle } = Promise.withResolvers<Outcome>();
+    const { promise, resolve: settle } = Promise.withResolvers<Outcome<unknown>>();
     // A request that was sent stays pending: only the processor knows whether the cancellation came in time.
     const cancel = (): void => {
       if (this.#queued.delete(id)) settle(refused(failureOf(signal.reason)));
       else pending.stream?.outbox.send({ case: "cancelRequestId", value: id });
     };
-    const seconds = TIMEOUT_SECONDS + waitSecondsOf(call);
+    const seconds = TIMEOUT_SECONDS + sendable.waitSeconds;
     const cancelTimer = this.#options.clock.after(seconds * 1000, () => {
       settle(failed(failure("DeadlineExceeded", `allocation timeout after ${seconds}s`), this.#sent.has(id)));
       cancel();
     });
     signal.addEventListener("abort", cancel);
-    const pending: Pending = { allocation, call, request, bytes, settle };
+    const pending: Pending = { ...sendable, call, settle };
     this.#queued.set(id, pending);
     this.#sendBatch();
 
-    const outcome = await promise;
+    const outcome = (await promise) as Outcome<Response>;
     cancelTimer();
     signal.removeEventListener("abort", cancel);
     this.#sent.delete(id);
@@ -154,7 +191,9 @@ export class ProcessorClient implements Runnable {
 
   #sendBatch(): void {
     const stream = this.#current;
-    if (!stream?.isPulled || this.#queued.size === 0) return;
+    if (!stream?.isPulled) return;
+    if (!stream.servesJoins) this.#refuseJoins();
+    if (this.#queued.size === 0) return;
     stream.isPulled = false;
     const { maxBatchSize, clock } = this.#options;
     const requests = [];
@@ -165,6 +204,7 @@ export class ProcessorClient implements Runnable {
       pending.stream = stream;
       const { arrived, caller, deadline, dryRun, hasAlternative } = pending.call;
       const { remainingMs } = deadline;
+      const { payload } = pending;
       // A request that is sent again is a retry, and must not restart a match that was ended meanwhile.
       const retryMs = (caller.hint?.retryMs ?? 0) + (pending.doubts?.size ? Math.ceil(clock.monotonic() - arrived) : 0);
       requests.push({
@@ -176,7 +216,9 @@ export class ProcessorClient implements Runnable {
         server: caller.hint?.server,
         loadId: caller.loadId,
         requestId,
-        request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },
+        ...("join" in payload
+          ? payload
+          : { request: { ...payload.request, waitSeconds: waitSecondsOf(pending.call) } }),
         dryRun,
         hasAlternative,
         timeoutMs: Number.isFinite(remainingMs) ? Math.min(Math.max(1, Math.floor(remainingMs)), MAX_TIMEOUT_MS) : 0,
@@ -187,11 +229,19 @@ export class ProcessorClient implements Runnable {
     stream.outbox.send({ case: "batchRequest", value: { batchId: randomUUID(), requests } });
   }
 
+  #refuseJoins(): void {
+    for (const [id, { payload, settle }] of this.#queued) {
+      if (!("join" in payload)) continue;
+      this.#queued.delete(id);
+      settle(NO_JOINS);
+    }
+  }
+
   #receive(stream: ProcessorStream, responses: readonly ResponseWrapper[]): void {
     for (const response of responses) {
       const pending = this.#sent.get(response.requestId);
       if (!pending) continue;
-      const outcome = unwrap(pending.allocation, response);
+      const outcome = pending.unwrap(response);
       if (pending.stream === stream) {
         pending.settle(outcome);
         this.#sent.delete(response.requestId);
@@ -204,7 +254,7 @@ export class ProcessorClient implements Runnable {
     const again = new Map<string, Pending>();
     for (const [id, pending] of this.#sent) {
       const hadNoEffect = why === "drained" || pending.call.dryRun;
-      const isSafe = hadNoEffect || pending.request.idempotencyKey !== "";
+      const isSafe = hadNoEffect || pending.isRepeatable;
       if (pending.stream !== stream || (why === "silent" && !isSafe)) continue;
       this.#sent.delete(id);
       if (why === "silent") stream.outbox.send({ case: "cancelRequestId", value: id });

@@ -16,15 +16,18 @@ import {
 } from "#proto/gen/allocation/processor_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { arrivingNow, endOfWaits, newCall } from "../call.ts";
+import { arrivingNow, type CallSource, endOfWaits, newCall } from "../call.ts";
 import { SHUTTING_DOWN } from "../failure.ts";
-import { type Allocate, outcomeOfError } from "../outcome.ts";
+import type { ServeMatches } from "../matches/service.ts";
+import { type Allocate, type Outcome, outcomeOfError } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
-import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrap } from "./protocol.ts";
+import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrap, wrapJoin } from "./protocol.ts";
 
 export const MAX_BATCH_REQUESTS = 10_000;
 export interface ProcessorOptions {
   readonly allocate: Allocate;
+  /** Serves the joins. Without it, clients send none. */
+  readonly matches?: ServeMatches;
   /** A standby accepts no client while this rejects. A leader's lease already shows that it reaches the API server. */
   readonly checkApi?: () => Promise<unknown>;
   readonly gates: FeatureGates;
@@ -163,7 +166,7 @@ class ClientStream {
   }
 
   #pull(send = true): void {
-    if (send) this.#outbox.send({ case: "pull", value: {} });
+    if (send) this.#outbox.send({ case: "pull", value: { servesJoins: this.#options.matches !== undefined } });
     this.#cancelPull();
     this.#cancelPull = this.#options.clock.after(this.#options.pullIntervalMs, () => this.#pull(this.#outbox.isEmpty));
   }
@@ -174,7 +177,7 @@ class ClientStream {
     for (const request of requests) {
       const caller = new AbortController();
       this.#running.set(request.requestId, caller);
-      void this.#allocate(request, caller.signal).then((result) => {
+      void this.#serve(request, caller.signal).then((result) => {
         this.#running.delete(request.requestId);
         if (this.#results.size === 0) setImmediate(() => this.#flush());
         if (!result) return;
@@ -186,38 +189,34 @@ class ClientStream {
   }
 
   /** Resolves with `undefined` for a request that is left to another processor. */
-  async #allocate(
-    {
-      requestId,
-      request,
-      dryRun,
-      timeoutMs,
-      namespaces,
-      viaApiServer,
-      callId,
-      retryMs,
-      nonce,
-      server,
-      loadId,
-      hasAlternative,
-    }: RequestWrapper,
-    signal: AbortSignal,
-  ): Promise<ResponseWrapper | undefined> {
-    const { allocate, gates, clock } = this.#options;
+  async #serve(wrapper: RequestWrapper, signal: AbortSignal): Promise<ResponseWrapper | undefined> {
+    const { requestId, request, join } = wrapper;
+    const { allocate, matches, gates, clock } = this.#options;
+    const source = this.#sourceOf(wrapper, signal);
+    let outcome: Outcome;
     try {
+      if (join && matches) {
+        // A join may wait for a load.
+        const call = newCall({}, { ...source, signal: AbortSignal.any([signal, this.#waitsEnd]) }, clock);
+        return wrapJoin(requestId, await matches("joinMatch", join, { ...call, callerName: "" }));
+      }
       if (!request) throw badRequest("request is required");
       const allocation = fromRequest(request, gates);
-      const timing = arrivingNow(clock, timeoutMs || undefined);
-      const hint = callId ? { id: callId, retryMs, nonce, server, next: undefined, followsOverload: false } : undefined;
-      const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer, hint, loadId };
-      const source = { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller, hasAlternative };
-      const call = newCall(allocation, source, clock);
-      const outcome = await allocate(allocation, call);
-      const isHandedOver = this.#isFinishing && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
-      return isHandedOver ? undefined : wrap(requestId, outcome);
+      outcome = await allocate(allocation, newCall(allocation, source, clock));
     } catch (error) {
-      return wrap(requestId, outcomeOfError(error));
+      outcome = outcomeOfError(error);
     }
+    const isHandedOver = this.#isFinishing && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
+    return isHandedOver ? undefined : wrap(requestId, outcome);
+  }
+
+  #sourceOf(wrapper: RequestWrapper, signal: AbortSignal): CallSource {
+    const { dryRun, timeoutMs, namespaces, viaApiServer, callId, retryMs, nonce, server, loadId, hasAlternative } =
+      wrapper;
+    const timing = arrivingNow(this.#options.clock, timeoutMs || undefined);
+    const hint = callId ? { id: callId, retryMs, nonce, server, next: undefined, followsOverload: false } : undefined;
+    const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer, hint, loadId };
+    return { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller, hasAlternative };
   }
 
   #flush(): void {

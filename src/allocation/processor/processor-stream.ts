@@ -43,6 +43,8 @@ export class ProcessorStream {
   readonly outbox = new Outbox();
   /** The processor has asked for a batch, and has not had it yet. */
   isPulled = false;
+  /** False for an earlier release, or Agones. */
+  servesJoins = false;
   /** The result of the last health check. A leader ends its streams when it loses the lease. */
   isLeader = false;
   readonly #connection: ProcessorConnection;
@@ -102,6 +104,7 @@ export class ProcessorStream {
         else if (payload.case === "batchResponse") onResponses(payload.value.responses);
         else if (payload.case === "pull") {
           this.isPulled = true;
+          this.servesJoins = payload.value.servesJoins;
           this.#accepted.resolve(true);
           onPull();
         }

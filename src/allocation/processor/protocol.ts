@@ -6,8 +6,9 @@ import {
   type ResponseWrapper,
   ResponseWrapperSchema,
 } from "#proto/gen/allocation/processor_pb.ts";
+import type { Match } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { failure, noServer } from "../failure.ts";
-import { allocated, failed, type Outcome, refused, withReportedInfo } from "../outcome.ts";
+import { allocated, type Failed, failed, type Outcome, refused, withReportedInfo } from "../outcome.ts";
 import { fromDetails } from "../protocol/details.ts";
 import { fromResponse, toResponse } from "../protocol/response.ts";
 import { codeName, INVALID_REQUEST, toRpcFailure, toStatus } from "../protocol/rpc-failure.ts";
@@ -19,10 +20,15 @@ export const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 export type Payload = MessageInitShape<typeof ProcessorMessageSchema>["payload"];
 
 export function wrap(requestId: string, outcome: Outcome): ResponseWrapper {
-  if (outcome.type === "allocated") {
-    const value = toResponse(outcome.response.status as GameServerAllocationStatus);
-    return create(ResponseWrapperSchema, { requestId, result: { case: "response", value } });
-  }
+  if (outcome.type !== "allocated") return wrapFailure(requestId, outcome);
+  const value = toResponse(outcome.response.status as GameServerAllocationStatus);
+  return create(ResponseWrapperSchema, { requestId, result: { case: "response", value } });
+}
+
+export const wrapJoin = (requestId: string, value: Match): ResponseWrapper =>
+  create(ResponseWrapperSchema, { requestId, result: { case: "match", value } });
+
+function wrapFailure(requestId: string, outcome: Failed): ResponseWrapper {
   const { state, status } = outcome.failure;
   return create(ResponseWrapperSchema, {
     requestId,
@@ -33,9 +39,16 @@ export function wrap(requestId: string, outcome: Outcome): ResponseWrapper {
 }
 
 /** The outcome in the processor, so that callers see the same with and without one. */
-export function unwrap(request: GameServerAllocation, { result, state, kubernetesStatus }: ResponseWrapper): Outcome {
-  if (result.case === "response") return allocated(fromResponse(request, result.value));
-  if (result.case === undefined) return refused(failure("Internal", "empty response from processor"));
+export const unwrap = (request: GameServerAllocation, response: ResponseWrapper): Outcome =>
+  response.result.case === "response"
+    ? allocated(fromResponse(request, response.result.value))
+    : unwrapFailure(response);
+
+export const unwrapJoin = (response: ResponseWrapper): Outcome<Match> =>
+  response.result.case === "match" ? allocated(response.result.value) : unwrapFailure(response);
+
+function unwrapFailure({ result, state, kubernetesStatus }: ResponseWrapper): Failed {
+  if (result.case !== "error") return refused(failure("Internal", "empty response from processor"));
   const { code, message } = result.value;
   const { errorInfo, ...details } = fromDetails(result.value.details);
   const pinnedCluster = errorInfo?.reason === "OUTCOME_UNKNOWN" ? errorInfo.metadata?.cluster : undefined;

@@ -17,8 +17,9 @@ export function whySeatsNeverFit(
   // A fleet without servers may start larger ones.
   if (groups.length < fleets.length) return undefined;
   for (const [list, { holdSeconds, addValues, capacity }] of Object.entries(lists ?? {})) {
-    if (!holdSeconds || capacity != null) continue;
-    const seats = new Set(addValues).size;
+    if (!holdSeconds) continue;
+    // A request that sets the capacity needs only the list.
+    const seats = capacity == null ? new Set(addValues).size : 0;
     const largest = largestCapacity(groups, list, seats);
     if (largest >= seats) continue;
     const where = `fleet ${fleets.map((fleet) => shown(fleet)).join(" or ")}`;

@@ -93,6 +93,7 @@ test("a refusal says if no server of the fleet is large enough for the seats", a
     'the request needs 5 seats in the list "players", but the largest server of fleet "arena" holds 4',
   );
   expect(await why(names(1), {}, "player")).toBe('no server of fleet "arena" has the list "player"');
+  expect(await why(names(1), { capacity: 5n }, "player")).toBe('no server of fleet "arena" has the list "player"');
   expect(await why([...names(4), ...names(1)])).toBeUndefined();
   expect(await why(names(5), { capacity: 5n })).toBeUndefined();
   expect(await why(names(5), { holdSeconds: undefined })).toBeUndefined();

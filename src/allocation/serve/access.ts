@@ -12,7 +12,7 @@ import type { ServerTls } from "#net/tls/tls-server.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { ACCESS_ENDED, type Call } from "../call.ts";
-import { type Failure, failureOf, statusFailure } from "../failure.ts";
+import { type Failure, failureOf, Refusal, statusFailure } from "../failure.ts";
 import { type Allocate, type Outcome, refused } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { TEST_NAMESPACE, testAllocation } from "../protocol/test-allocation.ts";
@@ -125,6 +125,17 @@ export class Access {
     const message = `${name} lacks the permission "${needed}": ${remedy}`;
     this.#report.rejected(sender, { reason: "Permission", message, caller: name });
     return statusFailure("Forbidden", message);
+  }
+
+  /** For a call of the match service that waits. The signal aborts once the caller's token is no longer valid. */
+  whileValid(
+    { caller, sender }: Identity,
+    namespace: string,
+  ): (Disposable & { readonly signal: AbortSignal }) | undefined {
+    if (!caller.token) return undefined;
+    const ended = new AbortController();
+    const end = (why: Rejection): void => ended.abort(new Refusal(this.#reject(sender, why)));
+    return { signal: ended.signal, [Symbol.dispose]: this.#whenInvalid(caller.token.sha256, namespace, end) };
   }
 
   /** Counts a call of the match service. */

@@ -45,14 +45,17 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
     const { identity, closeConnection } = arrival;
     const permitted = access.permit(identity, request.namespace, NEEDED_PERMISSION[method]);
     if ("code" in permitted) throw new Refusal(permitted);
-    const signal = method === "awaitLoad" ? AbortSignal.any([left, waitsEnd]) : left;
+    // These wait for a load, which can outlast the replica or the caller's token.
+    const waits = method === "awaitLoad" || method === "joinMatch";
+    using token = waits ? access.whileValid(identity, request.namespace) : undefined;
+    const signal = waits ? AbortSignal.any([left, waitsEnd, token?.signal ?? []].flat()) : left;
     const source = { timing: arrival, signal, caller: permitted };
     const reply = serve(method, request, {
       ...newCall({}, source, clock),
       callerName: identity.caller.name,
       closeConnection,
     });
-    return access.counted(method, reply, signal);
+    return await access.counted(method, reply, signal);
   };
 
   const overGrpc =
@@ -91,6 +94,8 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
         getMatch: overGrpc("getMatch"),
         listMatches: overGrpc("listMatches"),
         checkMatches: overGrpc("checkMatches"),
+        joinMatch: overGrpc("joinMatch"),
+        locateMatch: overGrpc("locateMatch"),
         confirmMatch: overGrpc("confirmMatch"),
         endMatch: overGrpc("endMatch"),
         awaitLoad: overGrpc("awaitLoad"),

@@ -1,26 +1,23 @@
-import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
-import { applyAllocation } from "#rules/allocation/apply.ts";
+import type { Applied } from "#rules/allocation/apply.ts";
 import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { mayReach } from "../select/precedence.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
-import { isWanted, matchesTicket, type Ticket } from "./ticket.ts";
+import { type ApplyOptions, applyTicket, isWanted, matchesTicket, type Ticket } from "./ticket.ts";
 import { liveAttempts, withMarks } from "./write-marks.ts";
 
-export interface CommitterOptions extends WriteContext {
+export interface CommitterOptions extends WriteContext, ApplyOptions {
   readonly cache: AllocationCache;
-  readonly gates: FeatureGates;
-  readonly maxListItems?: number | undefined;
   readonly recorder: EventRecorder;
   /** Returns a value that no other write has used. */
   readonly nextMark: () => string;
 }
 
 /** A request, and the server just after its changes. */
-type Step = ReturnType<typeof applyAllocation> & { readonly ticket: Ticket };
+type Step = Applied & { readonly ticket: Ticket };
 
 /** After this many consecutive failed writes, other servers are preferred for a while. */
 const FAILURES_BEFORE_AVOIDING = 3;
@@ -38,7 +35,7 @@ export class Committer {
 
   /** Settles the requests that succeeded or failed for good, and returns those that must select again. */
   async commit(entry: Entry, tickets: readonly Ticket[]): Promise<Ticket[]> {
-    const { cache, clock, gates, maxListItems } = this.#options;
+    const { cache, clock } = this.#options;
     const base = entry.server;
     const eligibility = cache.eligibilityOf(base);
     const attempts = await prepare(tickets, base);
@@ -48,13 +45,14 @@ export class Committer {
     for (const ticket of tickets) {
       if (!attempts.has(ticket)) continue;
       const server = steps.at(-1)?.gameServer ?? base;
-      if (!isWanted(ticket) || isOutdated || !matchesTicket(ticket, server) || !mayReach(ticket, base, cache))
+      if (
+        !isWanted(ticket) ||
+        isOutdated ||
+        !matchesTicket(ticket, server, clock.now()) ||
+        !mayReach(ticket, base, cache)
+      )
         retry.push(ticket);
-      else
-        steps.push({
-          ticket,
-          ...applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems, ticket.call.nonce),
-        });
+      else steps.push({ ticket, ...applyTicket(ticket, server, this.#options) });
     }
     if (entry.server !== base) this.#countFailure(entry);
     if (steps.length === 0) return retry;

@@ -30,8 +30,9 @@ const inOrder = (a: Ticket, b: Ticket): number =>
   (a.hasWaited && a.call.firstArrived - b.call.firstArrived) ||
   a.sequence - b.sequence;
 
-/** Requests for a world are alike if they need the same room. */
-function worldKey({ world, spec: { counters, lists } }: Ticket): string {
+/** Requests for one world or match are alike if they need the same room. */
+function hostKey({ world, join, spec: { counters, lists } }: Ticket): string {
+  if (join) return keyOf([join.matchUid, join.list, join.players.length]);
   if (!world) return "";
   const seats = Object.entries(lists ?? {}).map(([name, { addValues, capacity }]) => [
     name,
@@ -114,7 +115,7 @@ export class TicketQueue {
     const { namespace, selectors, accepted, waits, hasWaited = false, unfit, sequence } = ticket;
     const key = unfit
       ? `${sequence}`
-      : `${namespace}/${waits}/${hasWaited}/${accepted.length}/${selectors.map((each) => each.selectorKey)}${worldKey(ticket)}`;
+      : `${namespace}/${waits}/${hasWaited}/${accepted.length}/${selectors.map((each) => each.selectorKey)}${hostKey(ticket)}`;
     return this.#groups.getOrInsertComputed(key, () => {
       const wake = (): void => {
         if (group.need !== "dispatch") this.#update(group, () => Object.assign(group, { need: "dispatch" }));

@@ -7,9 +7,9 @@ import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "./ticket.ts";
 import { newKeyTags } from "./write-marks.ts";
 
-/** False if no new server can help the request: its world is running, or it only joins one. */
-export function needsServer({ world, selectors }: Ticket, cache: AllocationCache): boolean {
-  if (world && selectors.every(({ state }) => state === "Allocated")) return false;
+/** False if no new server can help the request: its world is running, or it only joins a world or a match. */
+export function needsServer({ world, join, selectors }: Ticket, cache: AllocationCache): boolean {
+  if (join || (world && selectors.every(({ state }) => state === "Allocated"))) return false;
   const host = world && cache.hosts.of(world.id);
   return !host || !isInMatch(host.server);
 }

@@ -9,6 +9,8 @@ export const RETRYABLE = {
   WORLD_FULL: true,
   WORLD_UNAVAILABLE: true,
   WORLD_NOT_FOUND: true,
+  MATCH_FULL: true,
+  MATCH_UNAVAILABLE: true,
   CONTENTION: true,
   OVERLOADED: true,
   UNAVAILABLE: true,

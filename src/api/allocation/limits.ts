@@ -21,6 +21,8 @@ export const MAX_CLAIM_TIMEOUT_SECONDS = 86_400;
 export const MAX_LOAD_SECONDS = 600;
 export const MAX_MATCH_ID_LENGTH = 1024;
 export const MAX_HOLD_SECONDS = 86_400;
+export const DEFAULT_HOLD_SECONDS = 30;
+export const DEFAULT_SEAT_LIST = "players";
 /** The values that one request holds, as JSON. They are recorded in an annotation. */
 export const MAX_HELD_BYTES = 64 * 1024;
 /** Requests in progress in one process. One fleet can have four fifths of this limit and of the next two. */
@@ -40,6 +42,8 @@ export const DEFAULT_MAX_WRITES = 10;
 export const KEY_RETENTION_MS = 600_000;
 /** A key outlasts its claim timeout by at least this much. Repeats may extend the claim by half of it. */
 export const CLAIM_MARGIN_MS = 120_000;
+/** The most that joins add to a claim timeout, all together. */
+export const MAX_CLAIM_EXTENSION_MS = 300_000;
 /** New idempotency keys that one process accepts for a namespace in a burst, and on average within the retention time. */
 export const MAX_KEYS = 100_000;
 

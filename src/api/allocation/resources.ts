@@ -26,7 +26,7 @@ export function gameServerAllocationSchema(): JsonObject {
   );
 }
 
-const MATCH_CALLS = ["getMatch", "listMatches", "checkMatches", "confirmMatch", "endMatch"] as const;
+const MATCH_CALLS = ["getMatch", "listMatches", "checkMatches", "joinMatch", "confirmMatch", "endMatch"] as const;
 export type MatchCallName = (typeof MATCH_CALLS)[number];
 
 /** A call of the match service is a subresource, such as `gameserverallocations/endmatch`. */

@@ -17,9 +17,12 @@ export async function wireProcessor(
   context: Context,
   listen?: Parameters<typeof openProcessorServer>[1],
 ): Promise<{ readonly port: number; readonly groups: readonly (readonly Runnable[])[] }> {
-  const { allocate, checkApi, runnables } = inProcessAllocator(config, { ...context, isProcessor: true });
+  const { allocate, matches, checkApi, runnables } = inProcessAllocator(config, { ...context, isProcessor: true });
   const { listenAddress: host, grpcPort: port, pullInterval: pullIntervalMs } = config;
-  const server = await openProcessorServer({ ...context, allocate, checkApi, host, port, pullIntervalMs }, listen);
+  const server = await openProcessorServer(
+    { ...context, allocate, matches, checkApi, host, port, pullIntervalMs },
+    listen,
+  );
   const serving = whileOpen("processor", async () => {
     if (config.leaderElection) server.standBy();
     else server.lead();

@@ -3,8 +3,8 @@ import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import { INCLUDE_REASON } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import {
+  DEFAULT_SEAT_LIST,
   MAX_CLAIM_TIMEOUT_SECONDS,
-  MAX_HOLD_SECONDS,
   MAX_WAIT_SECONDS,
   RESPONSE_TIMEOUT_MS,
 } from "#api/allocation/limits.ts";
@@ -18,11 +18,10 @@ import { clusterLinesOf, isEmptyElsewhere } from "#operations/clusters.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readManifests } from "#operations/manifests.ts";
 import { type Match, withMatchId } from "#operations/match-id.ts";
-import { DEFAULT_HOLD_SECONDS, DEFAULT_SEAT_LIST } from "#operations/seats.ts";
 import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, selectorOf } from "../allocation-labels.ts";
 import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
-import { addSeat, type SeatFlags, withSeatFlags } from "../allocation-seats.ts";
-import { durationMs, FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
+import { holdOption, type SeatFlags, seatListOption, seatOption, withSeatFlags } from "../allocation-seats.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, nonEmpty, seconds, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { explainRefusal, storeFailureLine } from "../status/refusal-cause.ts";
@@ -62,13 +61,9 @@ export function addAllocate(program: Command, session: Session): void {
     )
     .option("--label <key=value>", "set this label on the allocated server; can be repeated", addLabel)
     .option("--parameter <name=value>", "start the game with this launch parameter; can be repeated", addParameter)
-    .option("--seat <value>", "hold a seat for this player or ticket; can be repeated, and all must fit", addSeat)
-    .option("--seat-list <name>", `the list that has the seats; ${DEFAULT_SEAT_LIST} by default`, nonEmpty)
-    .option(
-      "--hold <duration>",
-      `free the seats that the game does not confirm in this time; ${DEFAULT_HOLD_SECONDS}s by default`,
-      seconds(MAX_HOLD_SECONDS),
-    )
+    .addOption(seatOption())
+    .addOption(seatListOption())
+    .addOption(holdOption())
     .option("--backfill", "prefer an Allocated server that has room for the seats")
     .option("--match-id <id>", "name the match: repeating the command returns the same server", nonEmpty)
     .option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label", nonEmpty)
@@ -134,27 +129,6 @@ Exit code 4 means that no server was available. Examples:
 }
 
 /** An unset shell variable must not silently disable a key. */
-function nonEmpty(text: string): string {
-  if (text === "") throw new InvalidArgumentError("It must not be empty.");
-  return text;
-}
-
-const seconds =
-  (max: number) =>
-  (text: string): number => {
-    const invalid = new InvalidArgumentError(
-      `It must be a duration of whole seconds from 0s to ${max}s, such as 20 or 20s.`,
-    );
-    let value: number;
-    try {
-      value = durationMs(text) / 1000;
-    } catch {
-      throw invalid;
-    }
-    if (!Number.isInteger(value) || value < 0 || value > max) throw invalid;
-    return value;
-  };
-
 function addParameter(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
   const at = text.indexOf("=");
   if (at < 1) throw new InvalidArgumentError("It must be NAME=VALUE.");

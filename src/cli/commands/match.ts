@@ -4,7 +4,8 @@ import type { JsonObject } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
-import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { checkHold, holdOption, type SeatFlags, seatListOption, seatOption } from "../allocation-seats.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
@@ -23,6 +24,8 @@ interface NameOptions extends Scope {
 
 interface ListOptions extends Scope {
   readonly selector?: Labels;
+  readonly freeSeats?: number;
+  readonly seatList?: string;
   readonly values?: boolean;
 }
 
@@ -35,11 +38,11 @@ type Match = Readonly<
 
 const text = readableBy(notEmpty);
 
-/** `match get|list|confirm|end`: the calls of the match service. */
+/** `match get|list|join|confirm|end`: the calls of the match service. */
 export function addMatch(program: Command, session: Session): void {
   const match = program
     .command("match")
-    .description("find, confirm and end matches, in any cluster that policies name");
+    .description("find, join, confirm and end matches, in any cluster that policies name");
   const scoped = (command: Command, examples: readonly string[]): Command =>
     command
       .option("--region <region>", "look only in the clusters of this region", text)
@@ -54,8 +57,9 @@ export function addMatch(program: Command, session: Session): void {
     description: string,
     call: MatchCallName,
     describe: (response: JsonObject) => string,
-  ): void =>
-    void scoped(
+    examples = ["match-17 --fleet arena", "--world castle --region eu"],
+  ): Command =>
+    scoped(
       match
         .command(name)
         .description(description)
@@ -64,15 +68,17 @@ export function addMatch(program: Command, session: Session): void {
         .option("--world <name>", "name the match by its world", text)
         .option("--server <name>", "only if it runs on this game server", text)
         .option("--uid <uid>", "only if it has this matchUid; with --server, it needs no ID", text),
-      ["match-17 --fleet arena", "--world castle --region eu"],
-    ).action(async (matchId: string | undefined, options: NameOptions) => {
+      examples,
+    ).action(async (matchId: string | undefined, options: NameOptions & SeatFlags) => {
       const { namespace, region, fleet, world, server, uid, output } = options;
       if (!matchId && !world && !(server && uid))
         throw new StadionError("Usage", "specify a match ID, --world, or --server with --uid");
+      checkHold(options.hold);
       const request = {
         ...{ namespace, region, matchId, world, matchUid: uid },
         fleet: fleet && withoutKind(fleet, FLEET_KINDS),
         gameServerName: server && withoutKind(server, GAME_SERVER_KINDS),
+        ...{ players: options.seat, list: options.seatList, holdSeconds: options.hold },
       };
       await using connection = session.connect();
       const response = await callMatches(connection.transport, call, request, session.interrupted);
@@ -87,12 +93,21 @@ export function addMatch(program: Command, session: Session): void {
       .description("list the matches that are running")
       .argument("[fleet]", "the fleet; any by default", text)
       .option("-l, --selector <labels>", "only those with these labels, such as mode=duel,map=harbor", addLabels)
+      .option("--free-seats <count>", "only those with at least this many free seats", wholeNumber)
+      .addOption(seatListOption())
       .option("--values", "with -o json or yaml, include the values of lists, such as seats"),
     ["arena", "-l mode=duel -o json"],
   ).action((fleet: string | undefined, options: ListOptions) =>
     list(session, fleet && withoutKind(fleet, FLEET_KINDS), options),
   );
   named("get", "show where a match runs, or how it ended", "getMatch", (found) => tableOf([found as unknown as Match]));
+  named("join", "hold seats in a running match", "joinMatch", (found) => tableOf([found as unknown as Match]), [
+    "match-17 --fleet arena --seat ana --seat ben",
+    "--world castle --seat ana --hold 60s",
+  ])
+    .addOption(seatOption().makeOptionMandatory())
+    .addOption(seatListOption())
+    .addOption(holdOption());
   named(
     "confirm",
     "confirm a match that has a claim timeout",
@@ -113,13 +128,13 @@ function addLabels(selector: string, before: Labels = {}): Labels {
 }
 
 async function list(session: Session, fleet: string | undefined, options: ListOptions): Promise<void> {
-  const { namespace, region, selector: labels, values: includeValues, output } = options;
+  const { namespace, region, selector: labels, freeSeats, seatList: list, values: includeValues, output } = options;
   await using connection = session.connect();
   const matches: JsonObject[] = [];
   const unreachable = new Set<string>();
   let pageToken = "";
   do {
-    const request = { namespace, region, fleet, labels, includeValues, pageToken, pageSize: 500 };
+    const request = { namespace, region, fleet, labels, freeSeats, list, includeValues, pageToken, pageSize: 500 };
     const page = await callMatches(connection.transport, "listMatches", request, session.interrupted);
     matches.push(...(page.matches as JsonObject[]));
     for (const cluster of page.unreachable as string[]) unreachable.add(cluster);

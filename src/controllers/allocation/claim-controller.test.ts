@@ -5,6 +5,7 @@ import { statusError } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
@@ -64,6 +65,24 @@ test("an unconfirmed server is shut down at its deadline", async () => {
   expect(await stateAfter(9999)).toBe("Allocated");
   expect(await stateAfter(1)).toBe("Shutdown");
   expect(reasons()).toEqual(["Allocated", "ClaimTimeout"]);
+});
+
+test("a join gives its players time to arrive, but takes back none that an outage has added", async () => {
+  const { world, conditions, stateAfter } = await allocated();
+  const join = async (holdSeconds: number) =>
+    world.api.client.update(
+      GAMESERVERS,
+      transition(await world.get("a"), { type: "AddPlayers", holdSeconds, now: world.clock.now() }),
+    );
+  await stateAfter(8000);
+  await join(5);
+  expect(await stateAfter(4000)).toBe("Allocated");
+  conditions.fault = { type: "refuse" };
+  await stateAfter(2000);
+  conditions.fault = undefined;
+  await join(1);
+  expect(await stateAfter(OUTAGE_GRACE_MS - 3000)).toBe("Allocated");
+  expect(await stateAfter(5000)).toBe("Shutdown");
 });
 
 test("setting the clock forward does not shorten a claim", async () => {

@@ -11,7 +11,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { CLAIM_KEY_ANNOTATION } from "#rules/match/keys.ts";
-import { type PendingClaim, readMatch } from "#rules/match/read.ts";
+import { isSameMatch, type PendingClaim, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -96,7 +96,9 @@ class ClaimReconciler {
       const grace = clock.now() - claim.start > MAX_SILENCE_MS ? OUTAGE_GRACE_MS : 0;
       // The allocator's clock may differ, so a claim that was seen to begin gets its full length from now.
       const dueAt = now + claim.deadline - (isChange ? claim.start : clock.now());
-      this.#track(server, claim, Math.max(dueAt, now + grace));
+      // A join starts a new window, which must not take back the time that an outage has added.
+      const promised = known && isSameMatch(known.server, server) ? known.dueAt : 0;
+      this.#track(server, claim, Math.max(dueAt, now + grace, promised));
     }
     return true;
   }
@@ -139,8 +141,9 @@ class ClaimReconciler {
   }
 
   /** The update is conditional on the unconfirmed version, so a concurrent confirmation or allocation wins. */
-  async #shutDown({ server, start, deadline }: Tracked): Promise<void> {
+  async #shutDown({ server, deadline }: Tracked): Promise<void> {
     const { client, recorder } = this.#options;
+    const start = readMatch(server).startedAt ?? deadline;
     await this.#markKey(server);
     const stored = await this.#call(client.update(GAMESERVERS, endedBy(server, "Shutdown", "ClaimTimeout")));
     if (stored)

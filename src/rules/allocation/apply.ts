@@ -20,6 +20,11 @@ export interface ActionErrors {
   readonly lists: readonly string[];
 }
 
+export interface Applied {
+  readonly gameServer: GameServer;
+  readonly errors: ActionErrors;
+}
+
 type Action = (gameServer: GameServer) => ActionOutcome;
 
 /**
@@ -35,9 +40,19 @@ export function applyAllocation(
   gates: FeatureGates,
   maxListItems?: number,
   nonce?: string,
-): { readonly gameServer: GameServer; readonly errors: ActionErrors } {
+): Applied {
   const taken = transition(gameServer, { type: "Allocate", request: spec, now, nonce });
   if (!gates.CountsAndLists) return { gameServer: taken, errors: { counters: [], lists: [] } };
+  return withActions(gameServer, taken, spec, maxListItems);
+}
+
+/** Runs a request's counter and list actions on `taken`, which is `gameServer` after the request's transition. */
+export function withActions(
+  gameServer: GameServer,
+  taken: GameServer,
+  spec: GameServerAllocationSpec,
+  maxListItems?: number,
+): Applied {
   const counted = run(taken, counterActions(spec));
   const listed = run(counted.gameServer, listActions(spec, maxListItems));
   return {

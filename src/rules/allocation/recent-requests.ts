@@ -64,7 +64,10 @@ export function targetOf({ selectors, preferred, required, lists }: GameServerAl
 function withSeats(selector: GameServerSelector, lists: GameServerAllocationSpec["lists"]): GameServerSelector {
   const seats = Object.entries(lists ?? {}).flatMap(([name, action]) => {
     const own = selector?.lists?.[name];
-    const needed = BigInt(action?.holdSeconds && action.capacity == null ? (action.addValues?.length ?? 0) : 0);
+    if (!action?.holdSeconds) return [];
+    // A request that sets the capacity needs only the list.
+    if (action.capacity != null) return [[name, own ?? {}] as const];
+    const needed = BigInt(action.addValues?.length ?? 0);
     return needed > (own?.minAvailable ?? 0n) ? [[name, { ...own, minAvailable: needed }] as const] : [];
   });
   return seats.length > 0 ? { ...selector, lists: { ...selector?.lists, ...Object.fromEntries(seats) } } : selector;

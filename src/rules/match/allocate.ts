@@ -11,6 +11,7 @@ import { keyRecordName } from "#api/allocation/key-names.ts";
 import { CLAIM_MARGIN_MS } from "#api/allocation/limits.ts";
 import { annotate, type Changes, type Entries, edit, endScope, pick, withoutMatchIds } from "./edit.ts";
 import {
+  ABANDONED_LABEL,
   CLAIM_KEY_ANNOTATION,
   CLAIM_WINDOW_ANNOTATION,
   HOSTED_ANNOTATION,
@@ -26,7 +27,7 @@ import {
   WORLD_ANNOTATION,
 } from "./keys.ts";
 import { MATCH_LABEL, MAX_HOSTED_LENGTH, matchIdIn, matchLabelOf, UNNAMED, worldLabelOf } from "./names.ts";
-import { readMatch } from "./read.ts";
+import { type PendingClaim, readMatch } from "./read.ts";
 import { requestedRecord } from "./requested.ts";
 import { replacedRecord } from "./reset.ts";
 import { allocationIdOf } from "./write-ids.ts";
@@ -71,6 +72,36 @@ export function allocate(server: GameServer, request: Request, now: number, nonc
       ...NO_SDK_CHECK,
     },
   });
+}
+
+/**
+ * Returns the server after players have joined its match without changing it. This is an allocation, so it cancels a `Ready()`
+ * that has not seen it. Whatever depends on the last allocation's time is therefore written again.
+ */
+export function addPlayers(server: GameServer, holdSeconds: number, now: number): GameServer {
+  const match = readMatch(server);
+  const { uid, hosted, loadLimit, pendingClaim } = match;
+  const stamp = timestamp(now);
+  // Recording the IDs would make one that is left over from the last match count again.
+  const keepsIds = hosted.isComplete && (!uid || matchIdIn(server.metadata) === match.id);
+  return edit(server, {
+    labels: { [ABANDONED_LABEL]: undefined },
+    annotations: {
+      [LAST_ALLOCATED_ANNOTATION]: stamp,
+      // A match without a UID is named by its start, even if that is unknown.
+      [MATCH_START_ANNOTATION]: `${timestamp(match.startedAt ?? 0)}/${stamp}`,
+      ...(keepsIds && { [HOSTED_ANNOTATION]: [uid, stamp, ...hosted.labels].join() }),
+      ...(loadLimit && { [LOAD_ANNOTATION]: [uid, stamp, loadLimit.seconds].join() }),
+      [CLAIM_WINDOW_ANNOTATION]: pendingClaim && coveringSeats(pendingClaim, holdSeconds, now),
+      ...NO_SDK_CHECK,
+    },
+  });
+}
+
+/** The window of a pending claim after a join. The server must not be shut down while the new players are on their way. */
+function coveringSeats({ deadline, latest }: PendingClaim, holdSeconds: number, now: number): string {
+  const extended = Math.max(deadline, Math.min(now + holdSeconds * 1000, latest));
+  return [now, extended, latest].map(timestamp).join("/");
 }
 
 /** Returns the server after its game has called `Allocate()`. */
@@ -150,13 +181,13 @@ function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): C
  * A small one is skipped, to save a write.
  */
 export function renewClaim(server: GameServer, seconds: number, now: number): GameServer {
-  const pending = readMatch(server).pendingClaim;
+  const { pendingClaim: pending, startedAt = 0 } = readMatch(server);
   if (!pending) return server;
   const maxAddedMs = Math.min(seconds * 1000, CLAIM_MARGIN_MS / 2);
-  const deadline = Math.min(now, pending.start + maxAddedMs) + seconds * 1000;
+  const deadline = Math.min(now, startedAt + maxAddedMs) + seconds * 1000;
   if (deadline - Math.max(now, pending.deadline) <= maxAddedMs / 10) return server;
   return annotate(server, {
-    [CLAIM_WINDOW_ANNOTATION]: `${timestamp(pending.start)}/${timestamp(deadline)}`,
+    [CLAIM_WINDOW_ANNOTATION]: pending.window.split("/").with(1, timestamp(deadline)).join("/"),
     ...NO_SDK_CHECK,
   });
 }

@@ -20,7 +20,7 @@ import { ENDED_BY_ANNOTATION } from "#api/endings/end-reason.ts";
 
 /** With the value `true`: the server was taken from Ready, but its caller had left. */
 export const ABANDONED_LABEL = "stadion.dev/abandoned";
-/** `LAST_ALLOCATED/DEADLINE` in RFC 3339. */
+/** `LAST_ALLOCATED/DEADLINE[/LATEST]` in RFC 3339. A join records the latest deadline that joins may set. */
 export const CLAIM_WINDOW_ANNOTATION = "stadion.dev/claim-window";
 /** The name of the AllocationKey of a claim that also has an idempotency key. */
 export const CLAIM_KEY_ANNOTATION = "stadion.dev/claim-key";
@@ -34,7 +34,10 @@ export const CLAIMED_ANNOTATION = "agones.dev/sdk-claimed";
 export const MATCH_UID_ANNOTATION = "stadion.dev/match-id";
 /** The world's whole name, which may not fit in the label of the same key. */
 export const WORLD_ANNOTATION = WORLD_LABEL;
-/** `MATCH_UID,LAST_ALLOCATED,LABEL,…`: the IDs of a match that was joined or is not its server's first, oldest first. */
+/**
+ * `MATCH_UID,LAST_ALLOCATED,LABEL,…`: the IDs of a match that was joined or is not its server's first, oldest first.
+ * `MATCH_UID` is empty for a match that has none.
+ */
 export const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
 /** `MATCH_UID,LABEL:GENERATION:KEY[:replaced],…`: for each match ID that has had another server, whether this one counts. */
 export const MARKS_ANNOTATION = "stadion.dev/match-marks";

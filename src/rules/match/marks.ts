@@ -41,6 +41,14 @@ export function matchMarks(server: GameServer): ReadonlyMap<string, Mark> | unde
 export const markOf = (server: GameServer, matchId: string | undefined): Mark =>
   (matchId && matchMarks(server)?.get(matchLabelOf(matchId))) || UNMARKED;
 
+/** True if every match on the server has moved to another. */
+export function isWhollyReplaced(server: GameServer): boolean {
+  const marks = matchMarks(server);
+  if (!marks || readMatch(server).world) return false;
+  const { labels, isComplete } = readMatch(server).hosted;
+  return isComplete && labels.length > 0 && labels.every((label) => marks.get(label)?.replaced);
+}
+
 /** The ID of the client's call that took the server. Empty if it is unknown, or another call has got the server too. */
 export const nonceOf = ({ metadata }: GameServer): string => metadata.annotations?.[NONCE_ANNOTATION] ?? "";
 

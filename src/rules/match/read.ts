@@ -6,6 +6,7 @@
  */
 import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { MAX_CLAIM_EXTENSION_MS } from "#api/allocation/limits.ts";
 import type { Entries } from "./edit.ts";
 import {
   ABANDONED_LABEL,
@@ -32,6 +33,8 @@ export interface PendingClaim {
   /** Milliseconds since the epoch. */
   readonly start: number;
   readonly deadline: number;
+  /** Joins can move the deadline up to this time. */
+  readonly latest: number;
 }
 
 interface LoadLimit {
@@ -86,7 +89,7 @@ class MatchState {
    */
   get hosted(): { readonly labels: readonly string[]; readonly isComplete: boolean } {
     const [uid, stamp, ...recorded] = this.#annotations[HOSTED_ANNOTATION]?.split(",") ?? [];
-    const isCurrent = uid !== undefined && uid === this.uid;
+    const isCurrent = uid === (this.uid ?? "");
     const latest = this.id ? [this.#server.metadata.labels?.[MATCH_LABEL] as string] : [];
     const labels = isCurrent ? [...new Set([...recorded, ...latest])] : latest;
     // Requests without an ID are recorded only beside one that has an ID. Allocators of 0.3.0 record nothing.
@@ -147,10 +150,15 @@ class MatchState {
   get pendingClaim(): PendingClaim | undefined {
     const window = this.#annotations[CLAIM_WINDOW_ANNOTATION];
     if (!window || !this.#isUnconfirmed) return undefined;
-    const [start = "", end = ""] = window.split("/");
+    const [start = "", end = "", latest] = window.split("/");
     const deadline = Date.parse(end);
     if (start !== this.#lastAllocated || Number.isNaN(deadline)) return undefined;
-    return { window, start: Date.parse(start), deadline };
+    return {
+      window,
+      start: Date.parse(start),
+      deadline,
+      latest: parseTime(latest) ?? deadline + MAX_CLAIM_EXTENSION_MS,
+    };
   }
 
   /**

@@ -13,7 +13,7 @@ import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { launchesOnAllocation } from "../gameserver/launch.ts";
 import { runOf, whyNotReused } from "../gameserver/reuse.ts";
-import { allocate, allocateByGame, renewClaim } from "./allocate.ts";
+import { addPlayers, allocate, allocateByGame, renewClaim } from "./allocate.ts";
 import { annotate, type Entries, edit, endScope, pick } from "./edit.ts";
 import {
   ABANDONED_LABEL,
@@ -50,6 +50,8 @@ export type MatchEvent = Readonly<
   | { type: "MarkReady"; now: number }
   /** A request starts a match, or joins the running one. Its counters and lists are left to the caller. */
   | { type: "Allocate"; request: GameServerAllocationSpec; now: number; nonce?: string | undefined }
+  /** `JoinMatch` adds players to the running match. Their seats are left to the caller. */
+  | { type: "AddPlayers"; holdSeconds: number; now: number }
   /** The game calls `Allocate()`. With `restartsClock`, even a running match counts from now. */
   | { type: "AllocateByGame"; now: number; restartsClock?: boolean }
   /** Says whether the caller left without its response. */
@@ -110,6 +112,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       });
     case "Allocate":
       return allocate(server, event.request, event.now, event.nonce);
+    case "AddPlayers":
+      return addPlayers(server, event.holdSeconds, event.now);
     case "AllocateByGame":
       return allocateByGame(server, event.now, event.restartsClock ?? false);
     case "SetAbandoned":

@@ -4,7 +4,6 @@ import * as load from "#allocation/matches/await-load.ts";
 import * as matchRequest from "#allocation/matches/check-request.ts";
 import * as listBudget from "#allocation/matches/list-budget.ts";
 import * as matchIndex from "#allocation/matches/match-index.ts";
-import * as matchService from "#allocation/matches/match-service.ts";
 import * as pages from "#allocation/matches/service.ts";
 import * as processor from "#allocation/processor/processor-server.ts";
 import * as protocol from "#allocation/processor/protocol.ts";
@@ -96,7 +95,13 @@ export const ALLOCATION_LIMITS: LimitTables = {
   ],
   matches: [
     ["REST request body", size(matchRoutes.MAX_BODY_BYTES)],
-    ["A call's duration", time(matchService.MAX_CALL_MS)],
+    ["A call's duration, except for a join", time(pages.MAX_CALL_MS)],
+    ["A join's `players`, as JSON", size(request.MAX_HELD_BYTES)],
+    [
+      "Joins in progress in a replica",
+      `${count(request.MAX_WAITING_REQUESTS)}, of which one fleet can have four fifths`,
+    ],
+    ["Time that joins add to a claim timeout", time(request.MAX_CLAIM_EXTENSION_MS)],
     ["`labels`", count(matchRequest.MAX_LABELS)],
     ["`pageSize`", count(pages.MAX_PAGE_SIZE)],
     ["Listing, per caller and replica", `Slowed to about ${count(listBudget.MATCHES_PER_SECOND)} matches a second`],

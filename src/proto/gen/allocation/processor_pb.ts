@@ -10,13 +10,15 @@ import type { AllocationRequest, AllocationResponse } from "./allocation_pb.ts";
 import { file_allocation_allocation } from "./allocation_pb.ts";
 import type { Status } from "../google/rpc/status_pb.ts";
 import { file_google_rpc_status } from "../google/rpc/status_pb.ts";
+import type { JoinMatchRequest, Match } from "../stadion/matches/v1/matches_pb.ts";
+import { file_stadion_matches_v1_matches } from "../stadion/matches/v1/matches_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file allocation/processor.proto.
  */
 export const file_allocation_processor: GenFile = /*@__PURE__*/
-  fileDesc("ChphbGxvY2F0aW9uL3Byb2Nlc3Nvci5wcm90bxIKYWxsb2NhdGlvbiLzAQoQUHJvY2Vzc29yTWVzc2FnZRIRCgljbGllbnRfaWQYASABKAkSJwoEcHVsbBgCIAEoCzIXLmFsbG9jYXRpb24uUHVsbFJlcXVlc3RIABIxCg1iYXRjaF9yZXF1ZXN0GAMgASgLMhguYWxsb2NhdGlvbi5CYXRjaFJlcXVlc3RIABIzCg5iYXRjaF9yZXNwb25zZRgEIAEoCzIZLmFsbG9jYXRpb24uQmF0Y2hSZXNwb25zZUgAEhwKEWNhbmNlbF9yZXF1ZXN0X2lkGOkHIAEoCUgAEhIKB2RyYWluZWQY6gcgASgISABCCQoHcGF5bG9hZCIeCgtQdWxsUmVxdWVzdBIPCgdtZXNzYWdlGAEgASgJIk4KDEJhdGNoUmVxdWVzdBIQCghiYXRjaF9pZBgBIAEoCRIsCghyZXF1ZXN0cxgCIAMoCzIaLmFsbG9jYXRpb24uUmVxdWVzdFdyYXBwZXIimwIKDlJlcXVlc3RXcmFwcGVyEhIKCnJlcXVlc3RfaWQYASABKAkSLgoHcmVxdWVzdBgCIAEoCzIdLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QSEAoHZHJ5X3J1bhjpByABKAgSEwoKdGltZW91dF9tcxjqByABKA0SEwoKbmFtZXNwYWNlcxjyByADKAkSFwoOdmlhX2FwaV9zZXJ2ZXIY8wcgASgIEhAKB2NhbGxfaWQY/AcgASgJEhEKCHJldHJ5X21zGP0HIAEoDRIOCgVub25jZRj/ByABKAkSDwoGc2VydmVyGIAIIAEoCRIQCgdsb2FkX2lkGP4HIAEoCRIYCg9oYXNfYWx0ZXJuYXRpdmUYgQggASgIIlEKDUJhdGNoUmVzcG9uc2USEAoIYmF0Y2hfaWQYASABKAkSLgoJcmVzcG9uc2VzGAIgAygLMhsuYWxsb2NhdGlvbi5SZXNwb25zZVdyYXBwZXIitAEKD1Jlc3BvbnNlV3JhcHBlchISCgpyZXF1ZXN0X2lkGAEgASgJEjIKCHJlc3BvbnNlGAIgASgLMh4uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2VIABIjCgVlcnJvchgDIAEoCzISLmdvb2dsZS5ycGMuU3RhdHVzSAASGgoRa3ViZXJuZXRlc19zdGF0dXMY6QcgASgJEg4KBXN0YXRlGOoHIAEoCUIICgZyZXN1bHQyXAoJUHJvY2Vzc29yEk8KDVN0cmVhbUJhdGNoZXMSHC5hbGxvY2F0aW9uLlByb2Nlc3Nvck1lc3NhZ2UaHC5hbGxvY2F0aW9uLlByb2Nlc3Nvck1lc3NhZ2UoATABQg5aDC4vYWxsb2NhdGlvbmIGcHJvdG8z", [file_allocation_allocation, file_google_rpc_status]);
+  fileDesc("ChphbGxvY2F0aW9uL3Byb2Nlc3Nvci5wcm90bxIKYWxsb2NhdGlvbiLzAQoQUHJvY2Vzc29yTWVzc2FnZRIRCgljbGllbnRfaWQYASABKAkSJwoEcHVsbBgCIAEoCzIXLmFsbG9jYXRpb24uUHVsbFJlcXVlc3RIABIxCg1iYXRjaF9yZXF1ZXN0GAMgASgLMhguYWxsb2NhdGlvbi5CYXRjaFJlcXVlc3RIABIzCg5iYXRjaF9yZXNwb25zZRgEIAEoCzIZLmFsbG9jYXRpb24uQmF0Y2hSZXNwb25zZUgAEhwKEWNhbmNlbF9yZXF1ZXN0X2lkGOkHIAEoCUgAEhIKB2RyYWluZWQY6gcgASgISABCCQoHcGF5bG9hZCI1CgtQdWxsUmVxdWVzdBIPCgdtZXNzYWdlGAEgASgJEhUKDHNlcnZlc19qb2lucxjpByABKAgiTgoMQmF0Y2hSZXF1ZXN0EhAKCGJhdGNoX2lkGAEgASgJEiwKCHJlcXVlc3RzGAIgAygLMhouYWxsb2NhdGlvbi5SZXF1ZXN0V3JhcHBlciLQAgoOUmVxdWVzdFdyYXBwZXISEgoKcmVxdWVzdF9pZBgBIAEoCRIuCgdyZXF1ZXN0GAIgASgLMh0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdBIQCgdkcnlfcnVuGOkHIAEoCBITCgp0aW1lb3V0X21zGOoHIAEoDRITCgpuYW1lc3BhY2VzGPIHIAMoCRIXCg52aWFfYXBpX3NlcnZlchjzByABKAgSEAoHY2FsbF9pZBj8ByABKAkSEQoIcmV0cnlfbXMY/QcgASgNEg4KBW5vbmNlGP8HIAEoCRIPCgZzZXJ2ZXIYgAggASgJEhAKB2xvYWRfaWQY/gcgASgJEhgKD2hhc19hbHRlcm5hdGl2ZRiBCCABKAgSMwoEam9pbhiGCCABKAsyJC5zdGFkaW9uLm1hdGNoZXMudjEuSm9pbk1hdGNoUmVxdWVzdCJRCg1CYXRjaFJlc3BvbnNlEhAKCGJhdGNoX2lkGAEgASgJEi4KCXJlc3BvbnNlcxgCIAMoCzIbLmFsbG9jYXRpb24uUmVzcG9uc2VXcmFwcGVyIuEBCg9SZXNwb25zZVdyYXBwZXISEgoKcmVxdWVzdF9pZBgBIAEoCRIyCghyZXNwb25zZRgCIAEoCzIeLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlSAASIwoFZXJyb3IYAyABKAsyEi5nb29nbGUucnBjLlN0YXR1c0gAEisKBW1hdGNoGOsHIAEoCzIZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaEgAEhoKEWt1YmVybmV0ZXNfc3RhdHVzGOkHIAEoCRIOCgVzdGF0ZRjqByABKAlCCAoGcmVzdWx0MlwKCVByb2Nlc3NvchJPCg1TdHJlYW1CYXRjaGVzEhwuYWxsb2NhdGlvbi5Qcm9jZXNzb3JNZXNzYWdlGhwuYWxsb2NhdGlvbi5Qcm9jZXNzb3JNZXNzYWdlKAEwAUIOWgwuL2FsbG9jYXRpb25iBnByb3RvMw", [file_allocation_allocation, file_google_rpc_status, file_stadion_matches_v1_matches]);
 
 /**
  * @generated from message allocation.ProcessorMessage
@@ -82,6 +84,13 @@ export type PullRequest = Message<"allocation.PullRequest"> & {
    * @generated from field: string message = 1;
    */
   message: string;
+
+  /**
+   * The processor serves RequestWrapper.join.
+   *
+   * @generated from field: bool serves_joins = 1001;
+   */
+  servesJoins: boolean;
 };
 
 /**
@@ -188,6 +197,13 @@ export type RequestWrapper = Message<"allocation.RequestWrapper"> & {
    * @generated from field: bool has_alternative = 1025;
    */
   hasAlternative: boolean;
+
+  /**
+   * Replaces request.
+   *
+   * @generated from field: stadion.matches.v1.JoinMatchRequest join = 1030;
+   */
+  join?: JoinMatchRequest | undefined;
 };
 
 /**
@@ -245,6 +261,14 @@ export type ResponseWrapper = Message<"allocation.ResponseWrapper"> & {
      */
     value: Status;
     case: "error";
+  } | {
+    /**
+     * The response to a join.
+     *
+     * @generated from field: stadion.matches.v1.Match match = 1003;
+     */
+    value: Match;
+    case: "match";
   } | { case: undefined; value?: undefined };
 
   /**

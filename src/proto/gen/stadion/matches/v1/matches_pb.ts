@@ -2,7 +2,7 @@
 // @generated from file stadion/matches/v1/matches.proto (package stadion.matches.v1, syntax proto3)
 /* eslint-disable */
 
-// Finds, confirms and ends matches. A match lasts while its game server is Allocated.
+// Finds, joins, confirms and ends matches. A match lasts while its game server is Allocated.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file stadion/matches/v1/matches.proto.
  */
 export const file_stadion_matches_v1_matches: GenFile = /*@__PURE__*/
-  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIpACCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSEgoKZ2VuZXJhdGlvbhgJIAEoBRILCgNrZXkYCiABKAkSEAoIcmVwbGFjZWQYCyABKAgSDQoFbm9uY2UYDCABKAkSEAoIcmVwbGF5ZWQYDSABKAgiLgoJRm9yd2FyZGVkEg4KBmNhbGxlchgBIAEoCRIRCgljYWNoZU9ubHkYAiABKAgi4QgKBU1hdGNoEg0KBXN0YXRlGAEgASgJEg8KB21hdGNoSWQYAiABKAkSDQoFd29ybGQYAyABKAkSDQoFZmxlZXQYBCABKAkSFgoOZ2FtZVNlcnZlck5hbWUYBSABKAkSEAoIbWF0Y2hVaWQYBiABKAkSDgoGcmVnaW9uGAcgASgJEg8KB2FkZHJlc3MYCCABKAkSNAoJYWRkcmVzc2VzGAkgAygLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFkZHJlc3MSLQoFcG9ydHMYCiADKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guUG9ydBIQCghub2RlTmFtZRgLIAEoCRI1CgZsYWJlbHMYDCADKAsyJS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGFiZWxzRW50cnkSPwoLYW5ub3RhdGlvbnMYDSADKAsyKi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQW5ub3RhdGlvbnNFbnRyeRI5Cghjb3VudGVycxgOIAMoCzInLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyc0VudHJ5EjMKBWxpc3RzGA8gAygLMiQuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3RzRW50cnkSDgoGc2hhcmVkGBAgASgIEhAKCGRyYWluaW5nGBEgASgIEhEKCXN0YXJ0ZWRBdBgSIAEoCRIXCg9sYXN0QWxsb2NhdGVkQXQYEyABKAkSDwoHZW5kZWRBdBgUIAEoCRIRCgllbmRSZWFzb24YFSABKAkSDwoHZW5kZWRCeRgWIAEoCRISCgpnZW5lcmF0aW9uGBcgASgFEg8KB291dGNvbWUYGCABKAkSEAoIZW5kQ2F1c2UYGSABKAkaIgoEUG9ydBIMCgRuYW1lGAEgASgJEgwKBHBvcnQYAiABKAUaKAoHQWRkcmVzcxIMCgR0eXBlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkaKgoHQ291bnRlchINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxo3CgRMaXN0Eg0KBWNvdW50GAEgASgFEhAKCGNhcGFjaXR5GAIgASgFEg4KBnZhbHVlcxgDIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARpSCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRIwCgV2YWx1ZRgCIAEoCzIhLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyOgI4ARpMCgpMaXN0c0VudHJ5EgsKA2tleRgBIAEoCRItCgV2YWx1ZRgCIAEoCzIeLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5MaXN0OgI4ASKnAgoSTGlzdE1hdGNoZXNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgVmbGVldBgCIAEoCRJCCgZsYWJlbHMYAyADKAsyMi5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXF1ZXN0LkxhYmVsc0VudHJ5Eg4KBnJlZ2lvbhgEIAEoCRIQCghwYWdlU2l6ZRgFIAEoBRIRCglwYWdlVG9rZW4YBiABKAkSFQoNaW5jbHVkZVZhbHVlcxgHIAEoCBIwCglmb3J3YXJkZWQYCCABKAsyHS5zdGFkaW9uLm1hdGNoZXMudjEuRm9yd2FyZGVkGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEibQoTTGlzdE1hdGNoZXNSZXNwb25zZRIqCgdtYXRjaGVzGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEhUKDW5leHRQYWdlVG9rZW4YAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAki4QEKE0NoZWNrTWF0Y2hlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg4KBnJlZ2lvbhgCIAEoCRJFCgdtYXRjaGVzGAMgAygLMjQuc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1JlcXVlc3QuTWF0Y2hlc0VudHJ5EjAKCWZvcndhcmRlZBgEIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQaLgoMTWF0Y2hlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilgEKFENoZWNrTWF0Y2hlc1Jlc3BvbnNlEigKBWVuZGVkGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEg8KB21pc3NpbmcYAiADKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSLgoGZXJyb3JzGAQgAygLMh4uc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrRXJyb3IiUAoKQ2hlY2tFcnJvchIQCghtYXRjaFVpZBgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIPCgdtZXNzYWdlGAQgASgJIlcKFENvbmZpcm1NYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJEhMKC3VucmVhY2hhYmxlGAIgAygJEhIKCmdlbmVyYXRpb24YAyABKAUidgoQRW5kTWF0Y2hSZXNwb25zZRIOCgZyZXN1bHQYASABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSEgoKZ2VuZXJhdGlvbhgEIAEoBRIRCgllbmRSZWFzb24YBSABKAkiFQoTQWJhbmRvbkxvYWRSZXNwb25zZSK/AQoLTWF0Y2hTZXJ2ZXISDQoFc3RhdGUYASABKAkSDQoFZmxlZXQYAiABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAyABKAkSEAoIbWF0Y2hVaWQYBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoBRILCgNrZXkYBiABKAkSEQoJc3RhcnRlZEF0GAcgASgJEhEKCWVuZFJlYXNvbhgIIAEoCRISCgplbmRlZE1zQWdvGAkgASgFEg0KBW5vbmNlGAogASgJIqUBChRSZXNvbHZlTWF0Y2hSZXNwb25zZRINCgVzdGF0ZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgFEjAKB3NlcnZlcnMYAyADKAsyHy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hTZXJ2ZXISFgoOZ2FtZVNlcnZlck5hbWUYBCABKAkSEQoJc3RhcnRlZEF0GAUgASgJEg0KBW5vbmNlGAYgASgJIisKEU1hcmtNYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJMtsHCgxNYXRjaFNlcnZpY2USYAoIR2V0TWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIheC0+STAhE6ASoiDC9tYXRjaGVzL2dldBJ4CgtMaXN0TWF0Y2hlcxImLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9saXN0EnwKDENoZWNrTWF0Y2hlcxInLnN0YWRpb24ubWF0Y2hlcy52MS5DaGVja01hdGNoZXNSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1Jlc3BvbnNlIhmC0+STAhM6ASoiDi9tYXRjaGVzL2NoZWNrEncKDENvbmZpcm1NYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaKC5zdGFkaW9uLm1hdGNoZXMudjEuQ29uZmlybU1hdGNoUmVzcG9uc2UiG4LT5JMCFToBKiIQL21hdGNoZXMvY29uZmlybRJrCghFbmRNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJC5zdGFkaW9uLm1hdGNoZXMudjEuRW5kTWF0Y2hSZXNwb25zZSIXgtPkkwIROgEqIgwvbWF0Y2hlcy9lbmQSSAoJQXdhaXRMb2FkEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBoZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBJYCgtBYmFuZG9uTG9hZBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuQWJhbmRvbkxvYWRSZXNwb25zZRJ3CgxSZXNvbHZlTWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLlJlc29sdmVNYXRjaFJlc3BvbnNlIhuC0+STAhU6ASoiEC9tYXRjaGVzL3Jlc29sdmUSbgoJTWFya01hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBolLnN0YWRpb24ubWF0Y2hlcy52MS5NYXJrTWF0Y2hSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9tYXJrQgtaCS4vbWF0Y2hlc2IGcHJvdG8z", [file_google_api_annotations]);
+  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIpACCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSEgoKZ2VuZXJhdGlvbhgJIAEoBRILCgNrZXkYCiABKAkSEAoIcmVwbGFjZWQYCyABKAgSDQoFbm9uY2UYDCABKAkSEAoIcmVwbGF5ZWQYDSABKAgi9AEKEEpvaW5NYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSDwoHcGxheWVycxgJIAMoCRIMCgRsaXN0GAogASgJEhMKC2hvbGRTZWNvbmRzGAsgASgFIi4KCUZvcndhcmRlZBIOCgZjYWxsZXIYASABKAkSEQoJY2FjaGVPbmx5GAIgASgIIvgICgVNYXRjaBINCgVzdGF0ZRgBIAEoCRIPCgdtYXRjaElkGAIgASgJEg0KBXdvcmxkGAMgASgJEg0KBWZsZWV0GAQgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAUgASgJEhAKCG1hdGNoVWlkGAYgASgJEg4KBnJlZ2lvbhgHIAEoCRIPCgdhZGRyZXNzGAggASgJEjQKCWFkZHJlc3NlcxgJIAMoCzIhLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5BZGRyZXNzEi0KBXBvcnRzGAogAygLMh4uc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLlBvcnQSEAoIbm9kZU5hbWUYCyABKAkSNQoGbGFiZWxzGAwgAygLMiUuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxhYmVsc0VudHJ5Ej8KC2Fubm90YXRpb25zGA0gAygLMiouc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFubm90YXRpb25zRW50cnkSOQoIY291bnRlcnMYDiADKAsyJy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQ291bnRlcnNFbnRyeRIzCgVsaXN0cxgPIAMoCzIkLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5MaXN0c0VudHJ5Eg4KBnNoYXJlZBgQIAEoCBIQCghkcmFpbmluZxgRIAEoCBIRCglzdGFydGVkQXQYEiABKAkSFwoPbGFzdEFsbG9jYXRlZEF0GBMgASgJEg8KB2VuZGVkQXQYFCABKAkSEQoJZW5kUmVhc29uGBUgASgJEg8KB2VuZGVkQnkYFiABKAkSEgoKZ2VuZXJhdGlvbhgXIAEoBRIPCgdvdXRjb21lGBggASgJEhAKCGVuZENhdXNlGBkgASgJEhUKDW1hdGNoSWRMYWJlbHMYGiADKAkaIgoEUG9ydBIMCgRuYW1lGAEgASgJEgwKBHBvcnQYAiABKAUaKAoHQWRkcmVzcxIMCgR0eXBlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkaKgoHQ291bnRlchINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxo3CgRMaXN0Eg0KBWNvdW50GAEgASgFEhAKCGNhcGFjaXR5GAIgASgFEg4KBnZhbHVlcxgDIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARpSCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRIwCgV2YWx1ZRgCIAEoCzIhLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyOgI4ARpMCgpMaXN0c0VudHJ5EgsKA2tleRgBIAEoCRItCgV2YWx1ZRgCIAEoCzIeLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5MaXN0OgI4ASLIAgoSTGlzdE1hdGNoZXNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgVmbGVldBgCIAEoCRJCCgZsYWJlbHMYAyADKAsyMi5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXF1ZXN0LkxhYmVsc0VudHJ5Eg4KBnJlZ2lvbhgEIAEoCRIQCghwYWdlU2l6ZRgFIAEoBRIRCglwYWdlVG9rZW4YBiABKAkSFQoNaW5jbHVkZVZhbHVlcxgHIAEoCBIwCglmb3J3YXJkZWQYCCABKAsyHS5zdGFkaW9uLm1hdGNoZXMudjEuRm9yd2FyZGVkEhEKCWZyZWVTZWF0cxgJIAEoBRIMCgRsaXN0GAogASgJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEibQoTTGlzdE1hdGNoZXNSZXNwb25zZRIqCgdtYXRjaGVzGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEhUKDW5leHRQYWdlVG9rZW4YAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAki4QEKE0NoZWNrTWF0Y2hlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg4KBnJlZ2lvbhgCIAEoCRJFCgdtYXRjaGVzGAMgAygLMjQuc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1JlcXVlc3QuTWF0Y2hlc0VudHJ5EjAKCWZvcndhcmRlZBgEIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQaLgoMTWF0Y2hlc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEilgEKFENoZWNrTWF0Y2hlc1Jlc3BvbnNlEigKBWVuZGVkGAEgAygLMhkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEg8KB21pc3NpbmcYAiADKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSLgoGZXJyb3JzGAQgAygLMh4uc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrRXJyb3IiUAoKQ2hlY2tFcnJvchIQCghtYXRjaFVpZBgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEg4KBnJlYXNvbhgDIAEoCRIPCgdtZXNzYWdlGAQgASgJIlcKFENvbmZpcm1NYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJEhMKC3VucmVhY2hhYmxlGAIgAygJEhIKCmdlbmVyYXRpb24YAyABKAUidgoQRW5kTWF0Y2hSZXNwb25zZRIOCgZyZXN1bHQYASABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAiABKAkSEwoLdW5yZWFjaGFibGUYAyADKAkSEgoKZ2VuZXJhdGlvbhgEIAEoBRIRCgllbmRSZWFzb24YBSABKAkiFQoTQWJhbmRvbkxvYWRSZXNwb25zZSK/AQoLTWF0Y2hTZXJ2ZXISDQoFc3RhdGUYASABKAkSDQoFZmxlZXQYAiABKAkSFgoOZ2FtZVNlcnZlck5hbWUYAyABKAkSEAoIbWF0Y2hVaWQYBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoBRILCgNrZXkYBiABKAkSEQoJc3RhcnRlZEF0GAcgASgJEhEKCWVuZFJlYXNvbhgIIAEoCRISCgplbmRlZE1zQWdvGAkgASgFEg0KBW5vbmNlGAogASgJIqUBChRSZXNvbHZlTWF0Y2hSZXNwb25zZRINCgVzdGF0ZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgFEjAKB3NlcnZlcnMYAyADKAsyHy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hTZXJ2ZXISFgoOZ2FtZVNlcnZlck5hbWUYBCABKAkSEQoJc3RhcnRlZEF0GAUgASgJEg0KBW5vbmNlGAYgASgJIisKEU1hcmtNYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJMo8JCgxNYXRjaFNlcnZpY2USYAoIR2V0TWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIheC0+STAhE6ASoiDC9tYXRjaGVzL2dldBJ4CgtMaXN0TWF0Y2hlcxImLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9saXN0EnwKDENoZWNrTWF0Y2hlcxInLnN0YWRpb24ubWF0Y2hlcy52MS5DaGVja01hdGNoZXNSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLkNoZWNrTWF0Y2hlc1Jlc3BvbnNlIhmC0+STAhM6ASoiDi9tYXRjaGVzL2NoZWNrEmYKCUpvaW5NYXRjaBIkLnN0YWRpb24ubWF0Y2hlcy52MS5Kb2luTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIhiC0+STAhI6ASoiDS9tYXRjaGVzL2pvaW4SdwoMQ29uZmlybU1hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBooLnN0YWRpb24ubWF0Y2hlcy52MS5Db25maXJtTWF0Y2hSZXNwb25zZSIbgtPkkwIVOgEqIhAvbWF0Y2hlcy9jb25maXJtEmsKCEVuZE1hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBokLnN0YWRpb24ubWF0Y2hlcy52MS5FbmRNYXRjaFJlc3BvbnNlIheC0+STAhE6ASoiDC9tYXRjaGVzL2VuZBJICglBd2FpdExvYWQSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoEkoKC0xvY2F0ZU1hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBoZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBJYCgtBYmFuZG9uTG9hZBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuQWJhbmRvbkxvYWRSZXNwb25zZRJ3CgxSZXNvbHZlTWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Giguc3RhZGlvbi5tYXRjaGVzLnYxLlJlc29sdmVNYXRjaFJlc3BvbnNlIhuC0+STAhU6ASoiEC9tYXRjaGVzL3Jlc29sdmUSbgoJTWFya01hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBolLnN0YWRpb24ubWF0Y2hlcy52MS5NYXJrTWF0Y2hSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9tYXJrQgtaCS4vbWF0Y2hlc2IGcHJvdG8z", [file_google_api_annotations]);
 
 /**
  * It needs matchId, world, or gameServerName with matchUid. All given fields must match.
@@ -109,6 +109,81 @@ export const MatchRequestSchema: GenMessage<MatchRequest> = /*@__PURE__*/
   messageDesc(file_stadion_matches_v1_matches, 0);
 
 /**
+ * Fields 1 to 8 are those of MatchRequest.
+ *
+ * @generated from message stadion.matches.v1.JoinMatchRequest
+ */
+export type JoinMatchRequest = Message<"stadion.matches.v1.JoinMatchRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string fleet = 2;
+   */
+  fleet: string;
+
+  /**
+   * @generated from field: string matchId = 3;
+   */
+  matchId: string;
+
+  /**
+   * @generated from field: string world = 4;
+   */
+  world: string;
+
+  /**
+   * @generated from field: string region = 5;
+   */
+  region: string;
+
+  /**
+   * @generated from field: string gameServerName = 6;
+   */
+  gameServerName: string;
+
+  /**
+   * @generated from field: string matchUid = 7;
+   */
+  matchUid: string;
+
+  /**
+   * @generated from field: stadion.matches.v1.Forwarded forwarded = 8;
+   */
+  forwarded?: Forwarded | undefined;
+
+  /**
+   * The values to hold. One that is already listed needs no further seat.
+   *
+   * @generated from field: repeated string players = 9;
+   */
+  players: string[];
+
+  /**
+   * Default: players.
+   *
+   * @generated from field: string list = 10;
+   */
+  list: string;
+
+  /**
+   * Default: 30.
+   *
+   * @generated from field: int32 holdSeconds = 11;
+   */
+  holdSeconds: number;
+};
+
+/**
+ * Describes the message stadion.matches.v1.JoinMatchRequest.
+ * Use `create(JoinMatchRequestSchema)` to create a new message.
+ */
+export const JoinMatchRequestSchema: GenMessage<JoinMatchRequest> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 1);
+
+/**
  * Set by an allocator that asks another cluster, which then asks no others.
  *
  * @generated from message stadion.matches.v1.Forwarded
@@ -132,7 +207,7 @@ export type Forwarded = Message<"stadion.matches.v1.Forwarded"> & {
  * Use `create(ForwardedSchema)` to create a new message.
  */
 export const ForwardedSchema: GenMessage<Forwarded> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 1);
+  messageDesc(file_stadion_matches_v1_matches, 2);
 
 /**
  * @generated from message stadion.matches.v1.Match
@@ -288,6 +363,13 @@ export type Match = Message<"stadion.matches.v1.Match"> & {
    * @generated from field: string endCause = 25;
    */
   endCause: string;
+
+  /**
+   * The label values of all the match IDs that its server remembers.
+   *
+   * @generated from field: repeated string matchIdLabels = 26;
+   */
+  matchIdLabels: string[];
 };
 
 /**
@@ -295,7 +377,7 @@ export type Match = Message<"stadion.matches.v1.Match"> & {
  * Use `create(MatchSchema)` to create a new message.
  */
 export const MatchSchema: GenMessage<Match> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 2);
+  messageDesc(file_stadion_matches_v1_matches, 3);
 
 /**
  * @generated from message stadion.matches.v1.Match.Port
@@ -317,7 +399,7 @@ export type Match_Port = Message<"stadion.matches.v1.Match.Port"> & {
  * Use `create(Match_PortSchema)` to create a new message.
  */
 export const Match_PortSchema: GenMessage<Match_Port> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 2, 0);
+  messageDesc(file_stadion_matches_v1_matches, 3, 0);
 
 /**
  * @generated from message stadion.matches.v1.Match.Address
@@ -339,7 +421,7 @@ export type Match_Address = Message<"stadion.matches.v1.Match.Address"> & {
  * Use `create(Match_AddressSchema)` to create a new message.
  */
 export const Match_AddressSchema: GenMessage<Match_Address> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 2, 1);
+  messageDesc(file_stadion_matches_v1_matches, 3, 1);
 
 /**
  * @generated from message stadion.matches.v1.Match.Counter
@@ -361,7 +443,7 @@ export type Match_Counter = Message<"stadion.matches.v1.Match.Counter"> & {
  * Use `create(Match_CounterSchema)` to create a new message.
  */
 export const Match_CounterSchema: GenMessage<Match_Counter> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 2, 2);
+  messageDesc(file_stadion_matches_v1_matches, 3, 2);
 
 /**
  * @generated from message stadion.matches.v1.Match.List
@@ -388,7 +470,7 @@ export type Match_List = Message<"stadion.matches.v1.Match.List"> & {
  * Use `create(Match_ListSchema)` to create a new message.
  */
 export const Match_ListSchema: GenMessage<Match_List> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 2, 3);
+  messageDesc(file_stadion_matches_v1_matches, 3, 3);
 
 /**
  * @generated from message stadion.matches.v1.ListMatchesRequest
@@ -439,6 +521,20 @@ export type ListMatchesRequest = Message<"stadion.matches.v1.ListMatchesRequest"
    * @generated from field: stadion.matches.v1.Forwarded forwarded = 8;
    */
   forwarded?: Forwarded | undefined;
+
+  /**
+   * A match must have at least this many free seats in the list.
+   *
+   * @generated from field: int32 freeSeats = 9;
+   */
+  freeSeats: number;
+
+  /**
+   * For freeSeats. Default: players.
+   *
+   * @generated from field: string list = 10;
+   */
+  list: string;
 };
 
 /**
@@ -446,7 +542,7 @@ export type ListMatchesRequest = Message<"stadion.matches.v1.ListMatchesRequest"
  * Use `create(ListMatchesRequestSchema)` to create a new message.
  */
 export const ListMatchesRequestSchema: GenMessage<ListMatchesRequest> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 3);
+  messageDesc(file_stadion_matches_v1_matches, 4);
 
 /**
  * @generated from message stadion.matches.v1.ListMatchesResponse
@@ -477,7 +573,7 @@ export type ListMatchesResponse = Message<"stadion.matches.v1.ListMatchesRespons
  * Use `create(ListMatchesResponseSchema)` to create a new message.
  */
 export const ListMatchesResponseSchema: GenMessage<ListMatchesResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 4);
+  messageDesc(file_stadion_matches_v1_matches, 5);
 
 /**
  * @generated from message stadion.matches.v1.CheckMatchesRequest
@@ -513,7 +609,7 @@ export type CheckMatchesRequest = Message<"stadion.matches.v1.CheckMatchesReques
  * Use `create(CheckMatchesRequestSchema)` to create a new message.
  */
 export const CheckMatchesRequestSchema: GenMessage<CheckMatchesRequest> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 5);
+  messageDesc(file_stadion_matches_v1_matches, 6);
 
 /**
  * A match that is in none of these fields may still be running.
@@ -555,7 +651,7 @@ export type CheckMatchesResponse = Message<"stadion.matches.v1.CheckMatchesRespo
  * Use `create(CheckMatchesResponseSchema)` to create a new message.
  */
 export const CheckMatchesResponseSchema: GenMessage<CheckMatchesResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 6);
+  messageDesc(file_stadion_matches_v1_matches, 7);
 
 /**
  * It has either matchUid or cluster.
@@ -591,7 +687,7 @@ export type CheckError = Message<"stadion.matches.v1.CheckError"> & {
  * Use `create(CheckErrorSchema)` to create a new message.
  */
 export const CheckErrorSchema: GenMessage<CheckError> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 7);
+  messageDesc(file_stadion_matches_v1_matches, 8);
 
 /**
  * @generated from message stadion.matches.v1.ConfirmMatchResponse
@@ -622,7 +718,7 @@ export type ConfirmMatchResponse = Message<"stadion.matches.v1.ConfirmMatchRespo
  * Use `create(ConfirmMatchResponseSchema)` to create a new message.
  */
 export const ConfirmMatchResponseSchema: GenMessage<ConfirmMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 8);
+  messageDesc(file_stadion_matches_v1_matches, 9);
 
 /**
  * @generated from message stadion.matches.v1.EndMatchResponse
@@ -667,7 +763,7 @@ export type EndMatchResponse = Message<"stadion.matches.v1.EndMatchResponse"> & 
  * Use `create(EndMatchResponseSchema)` to create a new message.
  */
 export const EndMatchResponseSchema: GenMessage<EndMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 9);
+  messageDesc(file_stadion_matches_v1_matches, 10);
 
 /**
  * @generated from message stadion.matches.v1.AbandonLoadResponse
@@ -680,7 +776,7 @@ export type AbandonLoadResponse = Message<"stadion.matches.v1.AbandonLoadRespons
  * Use `create(AbandonLoadResponseSchema)` to create a new message.
  */
 export const AbandonLoadResponseSchema: GenMessage<AbandonLoadResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 10);
+  messageDesc(file_stadion_matches_v1_matches, 11);
 
 /**
  * @generated from message stadion.matches.v1.MatchServer
@@ -748,7 +844,7 @@ export type MatchServer = Message<"stadion.matches.v1.MatchServer"> & {
  * Use `create(MatchServerSchema)` to create a new message.
  */
 export const MatchServerSchema: GenMessage<MatchServer> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 11);
+  messageDesc(file_stadion_matches_v1_matches, 12);
 
 /**
  * Describes the current server, or else the latest one.
@@ -794,7 +890,7 @@ export type ResolveMatchResponse = Message<"stadion.matches.v1.ResolveMatchRespo
  * Use `create(ResolveMatchResponseSchema)` to create a new message.
  */
 export const ResolveMatchResponseSchema: GenMessage<ResolveMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 12);
+  messageDesc(file_stadion_matches_v1_matches, 13);
 
 /**
  * @generated from message stadion.matches.v1.MarkMatchResponse
@@ -811,7 +907,7 @@ export type MarkMatchResponse = Message<"stadion.matches.v1.MarkMatchResponse"> 
  * Use `create(MarkMatchResponseSchema)` to create a new message.
  */
 export const MarkMatchResponseSchema: GenMessage<MarkMatchResponse> = /*@__PURE__*/
-  messageDesc(file_stadion_matches_v1_matches, 13);
+  messageDesc(file_stadion_matches_v1_matches, 14);
 
 /**
  * An error has a google.rpc.ErrorInfo of domain stadion.dev. Every call is safe to repeat.
@@ -850,6 +946,16 @@ export const MatchService: GenService<{
     output: typeof CheckMatchesResponseSchema;
   },
   /**
+   * Holds seats for a whole party in one running match. Waits for a load that loadSeconds limits.
+   *
+   * @generated from rpc stadion.matches.v1.MatchService.JoinMatch
+   */
+  joinMatch: {
+    methodKind: "unary";
+    input: typeof JoinMatchRequestSchema;
+    output: typeof MatchSchema;
+  },
+  /**
    * Stops the match's claim timeout. Fails if the match has ended or is not known.
    *
    * @generated from rpc stadion.matches.v1.MatchService.ConfirmMatch
@@ -875,6 +981,16 @@ export const MatchService: GenService<{
    * @generated from rpc stadion.matches.v1.MatchService.AwaitLoad
    */
   awaitLoad: {
+    methodKind: "unary";
+    input: typeof MatchRequestSchema;
+    output: typeof MatchSchema;
+  },
+  /**
+   * For allocators: like GetMatch in one cluster, but without addresses or metadata.
+   *
+   * @generated from rpc stadion.matches.v1.MatchService.LocateMatch
+   */
+  locateMatch: {
     methodKind: "unary";
     input: typeof MatchRequestSchema;
     output: typeof MatchSchema;
