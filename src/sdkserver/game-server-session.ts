@@ -228,9 +228,18 @@ export class GameServerSession {
    * changes applied, so concurrent calls build on each other. If it returns an error, rejects with `Unknown` and
    * changes nothing.
    */
-  async count(signal: AbortSignal, decide: (seen: GameServer) => CountsDecision): Promise<Counted> {
-    await this.read(signal);
-    return this.#calls.inOrder(() => this.#count(decide));
+  count(signal: AbortSignal, decide: (seen: GameServer) => CountsDecision): Promise<Counted> {
+    return this.#whenLoaded(signal, () => this.#count(decide));
+  }
+
+  /** Makes a call that needs the GameServer. If it has to wait for that, it precedes an allocation that the first read finds. */
+  async #whenLoaded<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+    if (this.#newest.current) return this.#calls.inOrder(call);
+    return this.#unheard.during(async () => {
+      const first = await this.read(signal);
+      this.#unheard.addFirstRead(first, this.#changes, this.#options.kept);
+      return this.#calls.inOrder(call);
+    });
   }
 
   async #count(decide: (seen: GameServer) => CountsDecision): Promise<Counted> {
@@ -248,18 +257,16 @@ export class GameServerSession {
   }
 
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */
-  async append(signal: AbortSignal, list: string, value: string): Promise<GameServer> {
-    await this.read(signal);
-    return this.#calls.inOrder(() => {
+  append(signal: AbortSignal, list: string, value: string): Promise<GameServer> {
+    return this.#whenLoaded(signal, () => {
       this.#unheard.onAppended(value);
       return this.#appender.append(list, value);
     });
   }
 
   /** Returns the stored object with pending counter, list and player changes applied, so a game reads its own writes. */
-  async readCounts(signal: AbortSignal): Promise<GameServer> {
-    await this.read(signal);
-    return this.#calls.inOrder(async () => {
+  readCounts(signal: AbortSignal): Promise<GameServer> {
+    return this.#whenLoaded(signal, async () => {
       this.#unheard.onCountsRead();
       return this.#counted();
     });

@@ -45,10 +45,10 @@ export class ReusingServer {
   }
 
   /** Kills the SDK server, and starts another from its journal. */
-  crash(): void {
+  crash(journal = this.#saved): void {
     this.#isAlive.value = false;
     this.#isAlive = { value: true };
-    this.#saved = restoredState(storedAsJson(this.#saved));
+    this.#saved = restoredState(storedAsJson(journal));
     this.runs = this.#open(this.#saved, true);
   }
 

@@ -1,11 +1,12 @@
 /** Rewrites a reset so that it leaves what an allocation has added: its part of a count, and its list values. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { requestedSince } from "#rules/match/requested.ts";
+import { type Requested, requestedSince } from "#rules/match/requested.ts";
 import { heldValues } from "#rules/match/seats.ts";
 import { type CounterChange, counterOf } from "../counts/decide-counter.ts";
 import { applyCounts, type CountsChange } from "../counts/decide-counts.ts";
 import { type ListChange, listOf } from "../counts/decide-list.ts";
+import { orderBefore } from "./decide-order.ts";
 
 /** An allocation that the game may not have heard of. Both versions include the game's pending changes. */
 export interface Unheard {
@@ -27,13 +28,34 @@ export function decideReset(change: CountsChange, server: GameServer, unheard: r
   return change.type === "list" ? listReset(change, server, unheard) : change;
 }
 
+/** Like `decideReset`, for a call that is known to precede the allocations. Its capacity follows the rules of any earlier call. */
+export function decideEarlierCall(
+  change: CountsChange,
+  server: GameServer,
+  unheard: readonly Unheard[],
+  requested: readonly Requested[],
+): CountsChange {
+  if (change.type === "players") return change;
+  const { key, capacity } = change;
+  const reset = { ...decideReset({ ...change, capacity: undefined }, server, unheard), capacity };
+  if (reset.type === "counter" && capacity !== undefined) reset.ceiling = capacity + addedTo(key, unheard);
+  // Every call would apply the excess again.
+  const entries = requested.filter(([, type]) => type !== "excess");
+  return orderBefore([reset], server, entries)[0] ?? change;
+}
+
+const countIn = (version: GameServer, key: string): bigint => counterOf(version, key)?.count ?? 0n;
+
+const addedTo = (key: string, unheard: readonly Unheard[]): bigint =>
+  unheard.reduce((sum, { before, after }) => sum + max(0n, countIn(after, key) - countIn(before, key)), 0n);
+
 function counterReset(change: CounterChange, server: GameServer, unheard: readonly Unheard[]): CounterChange {
   const { key } = change;
-  const countOf = (version: GameServer): bigint => counterOf(version, key)?.count ?? 0n;
+  const countOf = (version: GameServer): bigint => countIn(version, key);
   const raised = unheard.filter(({ before, after }) => countOf(after) > countOf(before));
   const last = raised.at(-1);
   if (!last) return change;
-  const added = raised.reduce((sum, { before, after }) => sum + countOf(after) - countOf(before), 0n);
+  const added = addedTo(key, raised);
   const now = countOf(server);
   const asked = (change.count ?? now) + change.diff;
   const floor = change.count !== undefined ? min(asked + added, countOf(last.after)) : last.hasRead ? added : 0n;

@@ -2,14 +2,18 @@
  * Keeps an idle game's reset from erasing an allocation that the SDK server first saw during an unlock that read the GameServer.
  * Without that read, the reset would have come first. The game may have heard of the allocation, or may only have repeated its
  * unlock, and the two look the same. So the allocation's counts and seats are protected until the watch has delivered it.
+ * The same holds for an allocation that a restarted SDK server finds while a call waits for its first read.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
-import { currentAllocation, hasUnseenAllocation } from "#rules/match/write-ids.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { type Requested, requestedSince } from "#rules/match/requested.ts";
+import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { CountsChange } from "../counts/decide-counts.ts";
 import type { SessionOptions } from "../session-options.ts";
-import type { SeenAllocation } from "./change-writer.ts";
-import { decideReset, type Unheard } from "./decide-reset.ts";
+import type { ChangeWriter, SeenAllocation } from "./change-writer.ts";
+import { decideEarlierCall, decideReset, type Unheard } from "./decide-reset.ts";
+import type { StoredChanges } from "./stored-changes.ts";
 
 /** If the watch delivers the allocation during a call, the calls that follow it have this long. */
 const FOLLOWING_CALLS_MS = 250;
@@ -22,6 +26,8 @@ interface Protected extends Unheard {
   until: number;
   /** The watch delivered it during a call. Otherwise its protection ends with the delivery. */
   cameDuringCall: boolean;
+  /** What it has recorded, if it is known to be later than the game's calls. */
+  readonly requested: readonly Requested[] | undefined;
 }
 
 export class UnheardAllocations {
@@ -34,11 +40,24 @@ export class UnheardAllocations {
   }
 
   /** Takes the server as it was before and after a wait, with pending changes, and what had been seen before. */
-  add(before: GameServer, after: GameServer, { seenAllocation }: SeenAllocation): void {
+  add(before: GameServer, after: GameServer, { seenAllocation }: SeenAllocation, requested?: Requested[]): void {
     const isKnown = this.#protected.some((each) => currentAllocation(each.after) === currentAllocation(after));
     if (isKnown || !hasUnseenAllocation(after, seenAllocation)) return;
     const until = this.#options.clock.monotonic() + MAX_PROTECTION_MS;
-    this.#protected.push({ before, after, hasRead: false, appended: [], until, cameDuringCall: false });
+    this.#protected.push({ before, after, hasRead: false, appended: [], until, cameDuringCall: false, requested });
+  }
+
+  /**
+   * Takes the first version after a restart. The journal tells which allocation had been seen, but not the values before it, so the
+   * template's stand in for them. Without its journal, the SDK server assumes that the game knows of its match.
+   */
+  addFirstRead(first: GameServer, changes: Pick<ChangeWriter, "withCounts">, journal: StoredChanges): void {
+    if (lastSdkWrite(first)?.writer !== journal.id) return;
+    const { counters, lists } = first.spec;
+    // A pending count already includes what the allocation has added.
+    const own = changes.withCounts({ ...first, status: { lists } });
+    const before = { ...first, status: { counters, lists: own.status?.lists } };
+    this.add(before, changes.withCounts(first), journal, requestedSince(first, journal.seenVersion));
   }
 
   /** Makes a call of the game, and ends any protection that is over. */
@@ -62,7 +81,8 @@ export class UnheardAllocations {
   }
 
   onCountsRead(): void {
-    for (const each of this.#protected) each.hasRead = true;
+    // In a match that was joined, the template makes every player look new, and the game must be able to delete those who left.
+    for (const each of this.#protected) each.hasRead = !each.requested || !readMatch(each.after).wasJoined;
   }
 
   onAppended(value: string): void {
@@ -71,7 +91,11 @@ export class UnheardAllocations {
 
   /** Returns the change to make in place of the game's. `server` includes the pending changes. */
   protect(change: CountsChange, server: GameServer): CountsChange {
-    return server.status?.state === "Allocated" ? decideReset(change, server, this.#protected) : change;
+    if (server.status?.state !== "Allocated") return change;
+    const requested = this.#protected[0]?.requested;
+    return requested
+      ? decideEarlierCall(change, server, this.#protected, requested)
+      : decideReset(change, server, this.#protected);
   }
 
   #isDelivered({ after }: Protected): boolean {
