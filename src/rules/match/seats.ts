@@ -10,7 +10,10 @@ import { lastSdkWrite, SEATS_WRITER_PREFIX } from "./write-ids.ts";
 
 /** Values of one list that expire together. A value is in at most one hold. */
 export interface SeatHold {
-  /** Identifies the hold. No other request reuses it, so a change to this hold cannot affect a later hold of the same value. */
+  /**
+   * Identifies the hold. No other request reuses it, so a change to this hold cannot affect a later hold of the same value.
+   * It starts with the resource version that the request's update replaced.
+   */
   readonly id: string;
   readonly list: string;
   readonly seconds: number;
@@ -35,6 +38,12 @@ export function allHolds(server: GameServer): readonly SeatHold[] {
   for (const { list, values } of unconfirmed) for (const value of values) held.get(list)?.add(value);
   const open = filterValues(returning, (list, value) => !held.get(list)?.has(value));
   return [...unconfirmed, ...open.map((hold): SeatHold => ({ ...hold, earlierVisit: "open" }))];
+}
+
+/** True if a request has held a seat after the server had this version. A hold from before an etcd restore can have a higher one. */
+export function hasHoldSince(server: GameServer, version: string | undefined): boolean {
+  const replaced = allHolds(server).map(({ id }) => Number.parseInt(id, 10));
+  return replaced.some((each) => each >= Number(version) && each < Number(server.metadata.resourceVersion));
 }
 
 function recorded(server: GameServer, annotation: string): SeatHold[] {

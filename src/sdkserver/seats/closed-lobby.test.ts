@@ -1,9 +1,10 @@
 /** A game lowers a capacity just before or just after an allocation. */
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
+import { appendListValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { roomMatcher } from "#rules/allocation/decide-world.ts";
-import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
+import { seatsMatcher, withRequestedHolds } from "#rules/allocation/hold-seats.ts";
 import { selectorMatcher } from "#rules/allocation/selectors.ts";
 import { type CounterRequest, decideCounter } from "../counts/decide-counter.ts";
 import { decideList } from "../counts/decide-list.ts";
@@ -103,6 +104,21 @@ describe("a list whose capacity was lowered before the allocation", () => {
       expect(await match.list(10_000)).toBe("ana bo? of 1");
     },
   );
+
+  test.each([false, true])("keeps an expired seat that a retry holds again (restart: %s)", async (restarts) => {
+    const match = await runningMatch();
+    match.hold(["bo"], 1);
+    expect(await match.list(2000)).toBe("ana of 4");
+    await match.delayWrites();
+    await match.update({ capacity: 1n });
+    // A retry is not another allocation.
+    const [before, lists] = [match.stored(), { players: { addValues: ["bo"], holdSeconds: 30 } }];
+    match.api.live = !restarts;
+    match.api.create(withRequestedHolds(before, appendListValues(before, "players", ["bo"]).gameServer, { lists }));
+    if (restarts) match.sdk.restart();
+    match.api.show();
+    expect(await match.list(10_000)).toBe("ana bo? of 1");
+  });
 
   test("keeps values without a hold and the game's own addition, but not what the game has cut", async () => {
     const match = await runningMatch();

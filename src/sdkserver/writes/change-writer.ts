@@ -16,6 +16,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { requestedSince } from "#rules/match/requested.ts";
+import { hasHoldSince } from "#rules/match/seats.ts";
 import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -262,7 +263,10 @@ export class ChangeWriter {
 
   #noteAllocation(gameServer: GameServer): void {
     const id = currentAllocation(gameServer);
-    if (!this.#pending.isEmpty && hasUnseenAllocation(gameServer, this.#seenAllocation)) this.#orderBefore(gameServer);
+    // A retry can hold seats again without being another allocation.
+    const isUnseen = (): boolean =>
+      hasUnseenAllocation(gameServer, this.#seenAllocation) || hasHoldSince(gameServer, this.#seenVersion);
+    if (!this.#pending.isEmpty && isUnseen()) this.#orderBefore(gameServer);
     this.#seenVersion = id && gameServer.metadata.resourceVersion;
     if (id === this.#seenAllocation) return;
     this.#earlier = { seen: this.seen, until: this.#options.clock.monotonic() };
