@@ -1,8 +1,8 @@
 /** The backup format: a gzipped tar of files from the data folder, and a manifest with the SHA-256 of each. */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
-import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { mkdir, open, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { dirname, join, sep } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { create, entries } from "tar";
@@ -12,7 +12,10 @@ const MANIFEST = "stadion-backup.json";
 export const MAX_BYTES = 8 * 2 ** 30;
 export const MAX_FILES = 1_000;
 const ALLOWED_PATH =
-  /^(token|node\/name|tls\.(crt|key)|store\/(objects\.(db|marker)|served)|allocator\/(client-ca\/)?[^./\\][^/\\]*)$/;
+  /^(token|node\/name|tls\.(crt|key)|store\/(objects\.(db|marker)|served)|allocator\/(client-ca\/)?(?!\.\.?$)[^/]+)$/;
+
+/** On Windows, a backslash could lead out of the folder. */
+const isAllowed = (path: string): boolean => ALLOWED_PATH.test(path) && !(sep === "\\" && path.includes(sep));
 
 interface Manifest {
   readonly format: number;
@@ -25,10 +28,15 @@ async function checksum(file: string): Promise<string> {
   return hash.digest("hex");
 }
 
-/** Archives `paths`, which are relative to `folder`. */
+/** Archives `paths`, which are relative to `folder`. Rejects if they exceed the limits of `readArchive`. */
 export async function writeArchive(folder: string, paths: readonly string[], archive: string): Promise<void> {
   const files: Record<string, string> = {};
-  for (const path of paths) files[path] = await checksum(join(folder, path));
+  checkCount([MANIFEST, ...paths].length);
+  let bytes = 0;
+  for (const path of paths) {
+    bytes = withinLimit(bytes + (await stat(join(folder, path))).size);
+    files[path] = await checksum(join(folder, path));
+  }
   await writeFile(join(folder, MANIFEST), JSON.stringify({ format: FORMAT, files } satisfies Manifest));
   await pipeline(
     create({ cwd: folder, gzip: true, portable: true, strict: true }, [MANIFEST, ...paths]),
@@ -59,14 +67,18 @@ function withinLimit(bytes: number): number {
   return bytes;
 }
 
+function checkCount(files: number): void {
+  if (files > MAX_FILES) throw new Error(`it has more than ${MAX_FILES} files`);
+}
+
 async function extract(archive: string, folder: string): Promise<Set<string>> {
   const paths = new Set<string>();
   let bytes = 0;
   await using source = await open(archive);
   for await (const { path, type, size, body } of entries(source.createReadStream(), { strict: true })) {
-    if (type !== "File" || paths.has(path) || !(path === MANIFEST || ALLOWED_PATH.test(path)))
+    if (type !== "File" || paths.has(path) || !(path === MANIFEST || isAllowed(path)))
       throw new Error(`unexpected entry ${JSON.stringify(path)}`);
-    if (paths.add(path).size > MAX_FILES) throw new Error(`it has more than ${MAX_FILES} files`);
+    checkCount(paths.add(path).size);
     bytes = withinLimit(bytes + size);
     const file = join(folder, path);
     await mkdir(dirname(file), { recursive: true, mode: 0o700 });

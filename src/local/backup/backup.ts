@@ -1,8 +1,8 @@
 /** Backs up and restores a data folder's objects and credentials. Pod state and logs describe processes, so they are left out. */
 
-import { existsSync, globSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, type Stats, statSync } from "node:fs";
 import { access, chmod, cp, mkdir, mkdtempDisposable, readdir, rename, rmdir, writeFile } from "node:fs/promises";
-import { join, resolve, sep } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, readImageMap } from "#api/stadion/image-map.ts";
 import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
@@ -14,7 +14,7 @@ import { NODE_NAME_FILE, readNodeName, saveNodeName } from "../node-name.ts";
 import { readArchive, writeArchive } from "./archive.ts";
 import { endRestoredServers, objectsOf } from "./end-servers.ts";
 
-const CREDENTIALS = ["token", "tls.{crt,key}", "allocator/*", "allocator/client-ca/*"];
+const CLIENT_CAS = "allocator/client-ca";
 const STORE_FILES = ["store/objects.db", "store/objects.marker", "store/served"];
 
 /** Works whether or not the cluster is running. The archive appears only once it is complete. Rejects with `StadionError`. */
@@ -28,10 +28,9 @@ export async function backUp(dataDir: string, archive: string): Promise<void> {
     await snapshotStore(join(dataDir, "store"), join(staging.path, "store"));
     // Without this marker, the first start after a restore would add the quick-start fleet.
     await writeFile(join(staging.path, "store/served"), "");
+    follow(join(dataDir, dirname(NODE_NAME_FILE)));
     await saveNodeName(staging.path, await readNodeName(dataDir));
-    const credentials = globSync(CREDENTIALS, { cwd: dataDir })
-      .filter((path) => statSync(join(dataDir, path)).isFile())
-      .map((path) => path.replaceAll(sep, "/"));
+    const credentials = credentialsOf(dataDir);
     for (const path of credentials) await cp(join(dataDir, path), join(staging.path, path), { dereference: true });
     const partial = join(staging.path, "archive");
     await writeArchive(staging.path, [...STORE_FILES, NODE_NAME_FILE, ...credentials], partial);
@@ -40,6 +39,19 @@ export async function backUp(dataDir: string, archive: string): Promise<void> {
     throw new StadionError("Refused", `cannot back up ${dataDir}: ${describe(cause)}`, { cause });
   }
 }
+
+function credentialsOf(dataDir: string): readonly string[] {
+  const entriesOf = (folder: string): string[] =>
+    (follow(join(dataDir, folder))?.isDirectory() ? readdirSync(join(dataDir, folder)) : [])
+      // The allocator also trusts hidden certificates. An editor's lock can have such a name, but leads to no file.
+      .filter((name) => !name.startsWith(".") || (/\.(crt|pem)$/.test(name) && existsSync(join(dataDir, folder, name))))
+      .map((name) => `${folder}/${name}`);
+  const paths = ["token", "tls.crt", "tls.key", ...entriesOf("allocator"), ...entriesOf(CLIENT_CAS)];
+  return paths.filter((path) => follow(join(dataDir, path))?.isFile());
+}
+
+/** Returns undefined if nothing is at `path`. Throws for a link that leads nowhere, as to a disk that is not mounted. */
+const follow = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false }) && statSync(path);
 
 /** `dataDir` must be empty or absent, and stays so if the archive is refused. Rejects with `StadionError`. */
 export async function restore(archive: string, dataDir: string): Promise<{ readonly hasCopiedBuilds: boolean }> {
@@ -53,6 +65,9 @@ export async function restore(archive: string, dataDir: string): Promise<{ reado
     // Staged inside the folder, since a service's user often cannot write to its parent.
     await using staging = await mkdtempDisposable(join(dataDir, "restoring-"));
     await readArchive(archive, staging.path);
+    // An archive has no empty folders, and an allocator that trusts no CA still needs this one.
+    if (existsSync(join(staging.path, "allocator")) && !existsSync(join(staging.path, CLIENT_CAS)))
+      await mkdir(join(staging.path, CLIENT_CAS), { mode: 0o700 });
     // Opening the store also checks every row.
     endRestoredServers(join(staging.path, "store"));
     const hasCopiedBuilds = mapsSnapshots(join(staging.path, "store"));
