@@ -24,7 +24,22 @@ const (
 // An attempt returns this error if the call is safe to repeat.
 var errRetry = errors.New("try again")
 
-// A call is one request of the game, across all attempts to deliver it.
+// A call is one request of the game, across all attempts to deliver it. It has a stage and a standing.
+//
+// The stages, in order. An attempt that is safe to repeat returns the call to queued, where it keeps its place.
+//
+//	queued      It is in its queue, behind a call that has not been sent.
+//	connecting  It is queue.next(). It gets a connection, and checks that connection's run.
+//	sent        sentOn is usable, so the next call may connect.
+//	responded   hasResponded is set, and it has left the queue. Only a watch is repeated after that.
+//
+// The standings, in order. A call never returns to an earlier one. isHeld means late or interrupted.
+//
+//	prompt       No outage has delayed it. It goes to whichever run its connection serves.
+//	late         isLate: it joined its queue behind an interrupted call, or stands for merged pings. It goes only to its own
+//	             run, and says how long it has waited. Over REST, the next call waits briefly for its response.
+//	interrupted  hasMetOutage: an attempt of its own has failed (isRetry), or one in its queue has failed or been slow to
+//	             connect (delays). It is treated as late, and is also dropped if its caller leaves.
 type call struct {
 	w    http.ResponseWriter
 	r    *http.Request
@@ -43,9 +58,8 @@ type call struct {
 	// Set only for a unary call.
 	stopHolding context.CancelCauseFunc
 	// The call uses the port's spare connections instead of its link's.
-	borrows bool
-	isRetry bool
-	// The call waits for others, without having met an outage itself.
+	borrows      bool
+	isRetry      bool
 	isLate       bool
 	isStream     bool
 	isAdmitted   bool

@@ -12,6 +12,9 @@ const responseWait = 250 * time.Millisecond
 // A queue holds the calls that may yet be sent or repeated, oldest first. Only the first unsent one tries to connect, so an
 // outage costs the same CPU time however many are waiting. The forwarder's lock guards it.
 //
+// That also orders writes on new connections. The SDK server reads its connections in no fixed order, but it has read one write
+// by the time that it names the run to the next.
+//
 // Each connection has a queue. A game can open a connection for each REST call, so those move on to a queue of their port.
 type queue struct {
 	calls []*call

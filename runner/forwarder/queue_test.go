@@ -79,6 +79,18 @@ func TestAWriteThatIsConnectingLetsARefusedOneGoFirst(t *testing.T) {
 	})
 }
 
+// A busy SDK server can read two writes that are sent together in either order.
+func TestWritesOnNewConnectionsAreARoundTripApart(t *testing.T) {
+	inPod(t, func(p *pod) {
+		p.server.update(func() { p.server.runTime = 100 * time.Millisecond })
+		names := p.game(rest).writeMany("", 3)
+		for sent := range names {
+			wait(100 * time.Millisecond)
+			p.expectCalls(names[:sent+1]...)
+		}
+	})
+}
+
 func TestAGRPCReadFollowsTheWritesOfItsConnection(t *testing.T) {
 	inPod(t, func(p *pod) {
 		g := p.game(grpc)
