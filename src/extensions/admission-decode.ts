@@ -10,6 +10,13 @@ import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
   readonly code = "DecodeError";
+  /** The object with canonical quantities. The schema takes only strings for them, and would report a valid number too. */
+  readonly object: JsonObject | undefined;
+
+  constructor(message: string, options?: ErrorOptions & { readonly object?: JsonObject }) {
+    super(message, options);
+    this.object = options?.object;
+  }
 }
 
 /** Returns the object with canonical quantities. Throws `DecodeError`, whose message starts with `prefix`. */
@@ -35,7 +42,7 @@ export function createReader(
   return (json, prefix = "") => {
     const read = podTemplate ? changedAt(json, podTemplate, canonicalQuantities) : json;
     const fault = typeError(schema, read);
-    if (fault !== undefined) throw new DecodeError(`${prefix}${fault}`);
+    if (fault !== undefined) throw new DecodeError(`${prefix}${fault}`, { object: read });
     return read;
   };
 }

@@ -47,7 +47,7 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
 }
 
 /**
- * Restores what a typed update dropped, applies defaults and canonicalizes quantities. Undecodable objects pass unchanged:
+ * Restores what a typed update dropped, applies defaults and canonicalizes quantities. An undecodable object gets no defaults, but passes:
  * schema validation gives better errors.
  */
 function mutate(
@@ -64,7 +64,10 @@ function mutate(
     const patch = [...diffJson(object, completed), ...(clearManagedFields ? clearingPatch(request) : [])];
     return patch.length === 0 ? allowed : { ...withWarnings(warnings), patch };
   } catch (error) {
-    if (error instanceof DecodeError) return allowed;
+    if (error instanceof DecodeError) {
+      const patch = diffJson(object, error.object ?? object);
+      return patch.length === 0 ? allowed : { ...allowed, patch };
+    }
     if (error instanceof CloudProductError) return internalError(request, object, error.message);
     throw error;
   }

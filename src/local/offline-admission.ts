@@ -41,6 +41,7 @@ export function offlineAdmission(version: string, now: number): OfflineAdmission
     } catch (error) {
       // Schema validation describes a value of the wrong type better.
       if (!(error instanceof DecodeError)) throw error;
+      object = error.object ?? object;
     }
     reject(schema.validate(object));
     reject(rules.createErrors(object));

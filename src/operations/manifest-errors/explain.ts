@@ -1,5 +1,6 @@
 /** Turns an API server's rejection of a manifest into problems with a position, a value and a suggestion. */
 import { shownValue } from "#api/agones/schema/type-error.ts";
+import { canonicalQuantities } from "#api/core/quantities.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { quoted } from "#api/meta/quote.ts";
@@ -72,7 +73,7 @@ async function rejectedFields(error: StatusError, manifest: KubeObject, resource
     return { path, message: meant.length > 0 ? `${text}: did you mean ${meant.join(" or ")}?` : text };
   });
   const isTypeError = /cannot unmarshal|cannot be handled as|: expected \w+, found/.test(message);
-  const mismatches = (isTypeError || unknown.length > 0 ? [...schema.mismatches(object)] : []).map(
+  const mismatches = (isTypeError || unknown.length > 0 ? [...schema.mismatches(withQuantityStrings(object))] : []).map(
     ({ path, expected, value }): Problem => ({ path, message: wrongType(fieldName(path), expected, value) }),
   );
   // The keys of a map that should be a list are reported as unknown fields.
@@ -82,6 +83,13 @@ async function rejectedFields(error: StatusError, manifest: KubeObject, resource
   if (mismatches.length > 0) return mismatches;
   const [field = ""] = /\b(?:metadata|spec)[.[][^\s:]+/.exec(message) ?? [];
   return [{ path: findField(object, field).path, message: withQuantityExamples(message) }];
+}
+
+/** Admission turns the numbers in a Pod template's quantities into the strings that the schema demands. A Fleet nests two templates. */
+function withQuantityStrings(object: JsonObject): JsonObject {
+  const { spec } = object;
+  if (!isJsonObject(spec) || !isJsonObject(spec.template)) return canonicalQuantities(object);
+  return { ...object, spec: { ...spec, template: withQuantityStrings(spec.template) } };
 }
 
 function invalidField({ field = "", message = "" }: StatusCause, object: JsonObject): Problem {
