@@ -38,6 +38,7 @@ const WARNINGS = {
   suspectTag: "looks like an Agones version, but must be the tag of your Stadion images",
   countsOff: "CountsAndLists=false turns off counters and lists, which Agones 1.62 and later always keep on",
   noReplicas: "is 0, which can stop game servers from being created or allocated",
+  nullReplicas: "is null, so the default applies until Helm finds a HorizontalPodAutoscaler for the Deployment",
   noListener: "neither http nor grpc is enabled, so the allocator is not installed",
 };
 
@@ -81,6 +82,7 @@ export function valueRules(strict: JsonObject, defaults: JsonObject): { schema: 
     agonesTag: "^1\\.[0-9]{2}\\.[0-9]+(-|$)",
     imageNames: Object.fromEntries(imageNames),
     installationSecrets: INSTALLATION_SECRETS,
+    deployments: Object.keys(sections).filter((path) => sections[path]?.ifNull?.replicas !== undefined),
     sections,
   };
   return { schema, rules };

@@ -32,6 +32,7 @@ export function checkChartValues(given: JsonObject): ValueFinding[] {
     ...removeIgnoredGates(values),
     ...imageWarnings(values),
     ...replicaWarnings(values),
+    ...nullReplicaWarnings(given),
     ...allocatorWarnings(values),
   ];
   return [...findings("refused", conflicts(values)), ...findings("warning", [...unknown, ...others])];
@@ -130,6 +131,13 @@ function replicaWarnings(values: Values): Problem[] {
     .map((component) => `agones.${component}.replicas`)
     .filter((path) => valueAt(values, path.split(".")) === 0)
     .map((path) => [path, warnings.noReplicas]);
+}
+
+function nullReplicaWarnings(given: JsonObject): Problem[] {
+  return rules.deployments
+    .map((path) => `${path}.replicas`)
+    .filter((path) => valueAt(given, path.split(".")) === null)
+    .map((path) => [path, warnings.nullReplicas]);
 }
 
 function allocatorWarnings({ agones: { allocator } }: Values): Problem[] {

@@ -69,6 +69,15 @@ const CASES: readonly (readonly [title: string, values: string, warned: readonly
     "agones.metrics.prometheusServiceDiscovery=false,agones.ping.udp.expose=false",
   ],
   [
+    "null replicas",
+    `agones:
+      controller: {replicas: null}
+      extensions: {replicas: null}
+      allocator: {replicas: null, processor: {replicas: null}}
+      ping: {replicas: null}`,
+    ["controller", "extensions", "allocator", "allocator.processor", "ping"].map((path) => `agones.${path}.replicas`),
+  ],
+  [
     "no controller and no extensions",
     "agones: {controller: {replicas: 0}, extensions: {replicas: 0}}",
     ["agones.controller.replicas", "agones.extensions.replicas"],

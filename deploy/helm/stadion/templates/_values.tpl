@@ -14,6 +14,8 @@ template can see them. tools/chart/value-rules.ts explains the rules.
 {{- $warnings := $rules.warnings }}
 {{- $agones := $root.Values.agones }}
 
+{{- include "stadion.keepAutoscaledSizes" . }}
+
 {{- range $path, $section := $rules.sections }}
   {{- $values := $root.Values }}
   {{- range splitList "." $path | compact }}
@@ -79,6 +81,34 @@ template can see them. tools/chart/value-rules.ts explains the rules.
   {{- if and .install (not .service.http.enabled) (not .service.grpc.enabled) }}
     {{- include "stadion.warn" (list $root "agones.allocator.service" $warnings.noListener) }}
     {{- $_ := set . "install" false }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Takes (list root rules). Where replicas is null and a HorizontalPodAutoscaler sizes the Deployment, records its current size in
+stadion.autoscaledSizes. Leaving the field out instead would make an upgrade scale the Deployment down to one Pod.
+*/}}
+{{- define "stadion.keepAutoscaledSizes" }}
+{{- $root := first . }}
+{{- $sizes := dict }}
+{{- $_ := set $root.Values.stadion "autoscaledSizes" $sizes }}
+{{- range $path := (last .).deployments }}
+  {{- $values := $root.Values }}
+  {{- range splitList "." $path }}{{ $values = get $values . | default dict }}{{ end }}
+  {{- if not (hasKey $values "replicas") }}
+    {{- $name := splitList "." $path | last | print "agones-" }}
+    {{- range (lookup "autoscaling/v2" "HorizontalPodAutoscaler" $root.Release.Namespace "").items }}
+      {{- if and (eq .spec.scaleTargetRef.kind "Deployment") (eq .spec.scaleTargetRef.name $name) }}
+        {{- /* An autoscaler never scales up from zero. */}}
+        {{- with lookup "apps/v1" "Deployment" $root.Release.Namespace $name | dig "spec" "replicas" 0 }}
+          {{- $_ := set $sizes $name . }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+    {{- if not (hasKey $sizes $name) }}
+      {{- include "stadion.warn" (list $root (print $path ".replicas") (last $).warnings.nullReplicas) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -117,7 +117,7 @@ apiVersion: apps/v1
 kind: Deployment
 {{ include "stadion.metadata" (dict "root" .root "name" $name "component" .component) }}
 spec:
-  replicas: {{ $values.replicas }}
+  replicas: {{ get .root.Values.stadion.autoscaledSizes $name | default $values.replicas }}
   strategy:
     {{- with $values.updateStrategy | default $own.strategy }}
     {{- toYaml . | nindent 4 }}
