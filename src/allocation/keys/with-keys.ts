@@ -16,37 +16,68 @@ export interface KeyedContext extends KeyContext {
   readonly nextMark: () => string;
 }
 
-export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, ticket: Ticket): Promise<AllocationResult> {
-  const { keys, call, spec } = ticket;
-  const asksToWait = ticket.waits;
-
-  const pass = async (isRetry: boolean, waits: boolean): Promise<AllocationResult> => {
-    for (const key of keys) {
-      const earlier = await key.check?.(isRetry);
-      if (earlier) return call.followsMatch ? earlier : unlessExcluded(earlier, spec);
-    }
-    ticket.waits = waits;
-    const result = await dispatcher.submit(ticket);
-    for (const key of keys) await key.finish(result);
-    return result;
-  };
-  const attempt = async (isRetry: boolean): Promise<AllocationResult> => {
-    if (!asksToWait || !spec.idempotencyKey) return pass(isRetry, asksToWait);
-    // The first pass does not wait, so that a repeat gets its result at once even if no server is available.
-    const first = await pass(isRetry, false).catch((error: unknown) => {
-      // If there is no time to look for that result, the request finds it when it records its key.
-      if (!ticket.foundNoServer || error !== overloadFor(spec)) throw error;
-    });
-    return first?.state === "Allocated" ? first : pass(false, true);
-  };
-
+/**
+ * Allocates for a request that has `ticket.keys`, so that each key gets at most one server, in this process or any other.
+ *
+ * - It resolves with an earlier request's result if a key has one, and otherwise with its own. A result with a server is
+ *   stored under every key before the caller gets it.
+ * - If another request changes a key's record first, it starts over, until `ticket.retryUntil` or until the caller leaves.
+ * - It may reject although a key holds a server. It then sets `ticket.isInDoubt`, and the request must not be reported as refused.
+ * - It sets `ticket.waits` for each pass, which tells the dispatcher whether to wait for a server.
+ */
+export async function allocateWithKeys(context: KeyedContext, ticket: Ticket): Promise<AllocationResult> {
+  const { retryUntil, call, spec, waits } = ticket;
+  const attempt = (isRetry: boolean): Promise<AllocationResult> =>
+    waits && spec.idempotencyKey
+      ? replayOrWait(context, ticket, isRetry)
+      : replayOrAllocate(context, ticket, { isRetry, waits });
   try {
-    return await retrying(clock, ticket.retryUntil, call.signal, attempt);
+    return await retrying(context.clock, retryUntil, call.signal, attempt);
   } catch (error) {
-    if (error instanceof NotRecorded) ticket.isInDoubt ||= keys.some((key) => key.mayHoldServer);
-    else if (!ticket.isInDoubt && !call.signal.aborted) for (const key of keys) await key.withdraw?.().catch(() => {});
+    await settleKeys(ticket, error);
     throw error;
   }
+}
+
+interface Pass {
+  /** A key's record has changed, so it must be read again. */
+  readonly isRetry: boolean;
+  /** Whether to wait if no server matches. */
+  readonly waits: boolean;
+}
+
+/** One pass over the keys: it returns an earlier result, or selects a server and stores the new one. Throws `StaleRecord` to start over. */
+async function replayOrAllocate(
+  { dispatcher }: KeyedContext,
+  ticket: Ticket,
+  { isRetry, waits }: Pass,
+): Promise<AllocationResult> {
+  const { keys, call, spec } = ticket;
+  for (const key of keys) {
+    const earlier = await key.check?.(isRetry);
+    if (earlier) return call.followsMatch ? earlier : unlessExcluded(earlier, spec);
+  }
+  ticket.waits = waits;
+  // The committer records the keys just before it writes the server.
+  const result = await dispatcher.submit(ticket);
+  for (const key of keys) await key.finish(result);
+  return result;
+}
+
+/** Two passes. The first does not wait, so that a repeat gets its result at once even if no server is available. */
+async function replayOrWait(context: KeyedContext, ticket: Ticket, isRetry: boolean): Promise<AllocationResult> {
+  const first = await replayOrAllocate(context, ticket, { isRetry, waits: false }).catch((error: unknown) => {
+    // If there is no time to look for that result, the request finds it when it records its key.
+    if (!ticket.foundNoServer || error !== overloadFor(ticket.spec)) throw error;
+  });
+  return first?.state === "Allocated" ? first : replayOrAllocate(context, ticket, { isRetry: false, waits: true });
+}
+
+/** After a failure: notes whether a key may hold a server, or withdraws the records of a request that certainly has none. */
+async function settleKeys(ticket: Ticket, error: unknown): Promise<void> {
+  const { keys, call } = ticket;
+  if (error instanceof NotRecorded) ticket.isInDoubt ||= keys.some((key) => key.mayHoldServer);
+  else if (!ticket.isInDoubt && !call.signal.aborted) for (const key of keys) await key.withdraw?.().catch(() => {});
 }
 
 function unlessExcluded(earlier: AllocationResult, { excludeServers }: GameServerAllocationSpec): AllocationResult {
