@@ -16,7 +16,7 @@ export interface Call {
 /** Servers are grouped by what is measured on them. Only the `merged` group allows merged writes. */
 export type Group = "ready" | "counters" | "merged";
 
-const allocation = (request: RequestInit): Call => ({
+export const allocation = (request: RequestInit): Call => ({
   path: "/allocation.AllocationService/Allocate",
   body: encodeEnvelope(0, toBinary(AllocationRequestSchema, create(AllocationRequestSchema, request))),
 });
