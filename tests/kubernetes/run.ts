@@ -9,6 +9,7 @@ import { runTests, runVitest } from "../../tools/tests/vitest.ts";
 import {
   buildPreviousRelease,
   LAST_RELEASE,
+  LAST_WITHOUT_JOINS,
   LAST_WITHOUT_REUSE,
   PREVIOUS_RELEASES,
 } from "./pod-cluster/previous-releases.ts";
@@ -60,6 +61,7 @@ async function main(): Promise<boolean> {
     if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams,processor}.full.test.ts"))
       PREVIOUS_RELEASES.forEach(buildPreviousRelease);
     if (!smoke && selectsPodTests("regions.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
+    if (!smoke && selectsPodTests("joins.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_JOINS);
     if (!smoke && selectsPodTests("reuse.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_REUSE);
   } catch (error) {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);

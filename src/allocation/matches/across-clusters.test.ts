@@ -1,83 +1,17 @@
 /** Clusters that reach each other over gRPC with mutual TLS. */
 import { expect, test } from "vitest";
-import { GAMESERVERS } from "#api/agones/resources.ts";
-import { parseClientPermissions } from "#api/allocation/permissions.ts";
 import { NAMESPACES, SECRETS } from "#api/core/resources.ts";
-import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { serverOf } from "#tests/controller-harness/allocation.ts";
-import { allocatorOf, editServer, LOADED, matchCaller } from "#tests/controller-harness/matches.ts";
-import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
+import { inRegion, openLinkedClusters as open } from "#tests/controller-harness/linked-clusters.ts";
+import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { authority, identity, MUTUAL_TLS } from "#tests/process-harness/guarded-service.ts";
-import type { AllocatorServiceOptions } from "../serve/allocator-service.ts";
-import { refusal, type ServeMatches } from "./service.ts";
+import { refusal } from "./service.ts";
 
 const match = { fleet: "arena", matchId: "m-1" };
 const GUEST = { matchId: "guest", selectors: [{ gameServerState: "Allocated" as const }] };
-const inRegion = (region: string) => ({
-  multiClusterSetting: { enabled: true, policySelector: { matchLabels: { [REGION_LABEL]: region } } },
-});
-
-async function openCluster(region: string, options: Partial<AllocatorServiceOptions>) {
-  const cluster = await openTestCluster([1, 2, 3].map((serial) => serverOf(`s${serial}-${region}`)));
-  const asked: { method: string; cacheOnly?: boolean }[] = [];
-  const matches: ServeMatches = (method, request, call) => {
-    asked.push({ method, cacheOnly: request.forwarded?.cacheOnly });
-    return cluster.matches(method, request, call);
-  };
-  const clientPermissions = parseClientPermissions("matchmaker=read+end");
-  const service = await openTestService(cluster.allocate, { tls: MUTUAL_TLS, matches, clientPermissions, ...options });
-  const get = (name: string) => cluster.client.get(GAMESERVERS, "default", name);
-  return {
-    ...cluster,
-    region,
-    service,
-    asked,
-    get,
-    call: matchCaller(cluster.matches, clock),
-    allocate: allocatorOf(cluster.allocate, clock),
-  };
-}
-
-/** Calls go to `eu`, whose policies lead to all three over the network. `options` are those of `asia`. */
-async function open(options: Partial<AllocatorServiceOptions> = {}) {
-  const [eu, us, asia] = [await openCluster("eu", {}), await openCluster("us", {}), await openCluster("asia", options)];
-  const data = {
-    "tls.crt": btoa(identity.certificate),
-    "tls.key": btoa(identity.key),
-    "ca.crt": btoa(authority.certificate),
-  };
-  await eu.client.create(SECRETS, {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { namespace: "default", name: "client" },
-    data,
-  });
-  for (const { region, service } of [eu, us, asia]) {
-    const allocationEndpoints = [`127.0.0.1:${service.port}`];
-    await eu.client.create(GAMESERVERALLOCATIONPOLICIES, {
-      apiVersion: "multicluster.agones.dev/v1",
-      kind: "GameServerAllocationPolicy",
-      metadata: { namespace: "default", name: region, labels: { [REGION_LABEL]: region } },
-      spec: {
-        priority: 1,
-        weight: 1n,
-        connectionInfo: { clusterName: region, namespace: "default", secretName: "client", allocationEndpoints },
-      },
-    });
-  }
-  await eventually(
-    () =>
-      eu
-        .call("listMatches", { region: "asia" }, { timeoutMs: 200 })
-        .catch((error) => expect(`${error}`).not.toContain("UNKNOWN_REGION")),
-    { every: 5 },
-  );
-  return { ...eu, eu, us, asia };
-}
 
 test("a match in another region is found, confirmed and ended from here", async () => {
   const { allocate, call, us, asia } = await open();

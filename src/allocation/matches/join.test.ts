@@ -213,6 +213,17 @@ describe("a refusal", () => {
     expect(await seated("a")).toEqual([]);
   });
 
+  test("is given for a replaced server even if it could not be marked", async () => {
+    const { allocate, begin, call, faults, world } = await open();
+    const lost = await begin();
+    const before = await world.get("a");
+    faults.plan = ({ verb, name }) => (verb === "update" && name === "a" ? { type: "refuse" } : undefined);
+    await allocate({ matchId: "m-1", excludeServers: ["a"] });
+    faults.plan = undefined;
+    await expect(call("joinMatch", { ...match, ...lost, ...ANA })).rejects.toThrow(/^SERVER_ENDED: .*Replaced/);
+    expect(await world.get("a")).toEqual(before);
+  });
+
   test("is not given if the seats may be held", async () => {
     const { begin, replica, seated } = await open();
     await begin();

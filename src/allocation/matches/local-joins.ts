@@ -8,7 +8,8 @@ import {
   MatchRequestSchema,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { LOADING, MATCH_HAS_ENDED } from "#rules/allocation/join-match.ts";
-import { type Found, namesOf, type RunningMatch } from "#rules/match/decide-match.ts";
+import { type Found, isExact, markIn, namesOf, type RunningMatch } from "#rules/match/decide-match.ts";
+import { isReplacedBy } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { queueDeadline } from "../admit/job.ts";
@@ -94,9 +95,19 @@ export class LocalJoins {
     if (found.running.length === 0 && !isFinal) return undefined;
     const { state, endReason, gameServerName } = this.#lookups.best(name, found);
     const match = found.running.find(({ names }) => names.gameServerName === gameServerName);
-    if (state !== "Ended" && match) return match;
+    if (state !== "Ended" && match && !this.#hasSuccessor(match, name)) return match;
     if (!isFinal) return undefined;
-    throw refusal("Gone", "SERVER_ENDED", `${describeMatch(name)} has ended: ${endReason}`);
+    throw refusal("Gone", "SERVER_ENDED", `${describeMatch(name)} has ended: ${endReason || "Replaced"}`);
+  }
+
+  /** Whether this cluster runs a replacement of the named server. The write that marks a server as replaced can fail. */
+  #hasSuccessor({ names }: RunningMatch, name: MatchRequest): boolean {
+    const { matchId } = name;
+    if (!matchId || !isExact(name)) return false;
+    const { generation } = markIn(names, matchId);
+    return this.#index
+      .running({ ...name, fleet: names.fleet, gameServerName: "", matchUid: "" })
+      .some((other) => isReplacedBy(generation, markIn(other.names, matchId).generation));
   }
 
   /** Waits until the load has ended in any way, or for `LOAD_WAIT_MS`. Resolves with false if no time is left for a write. */

@@ -381,6 +381,18 @@ test("a party that fits on no server is not blamed on the buffer", () => {
   ]);
 });
 
+test.each([
+  ["has", { players: { capacity: 2n, values: [] } }, "EmptyBuffer"],
+  ["lacks", {}, "NoMatchingServer"],
+])("a party that sets the capacity of a list that the fleet %s", (_, ofServer, reason) => {
+  const lists = { players: { addValues: ["ana", "bo", "cy"], holdSeconds: 30, capacity: 4n } };
+  const { causes } = decide({
+    servers: [serverOf("a", { lists: ofServer })],
+    ...reports(recent("NoServer", 1, targetOf({ selectors: select("arena"), lists }))),
+  });
+  expect(causes).toMatchObject([{ reason }]);
+});
+
 test("an empty fleet's cause says that the other regions had no server either", () => {
   const scene = { fleets: [fleetOf("arena", 0)], servers: [], regions: [HERE, { ...DOWN, state: "Healthy" as const }] };
   const messageFor = (more: Partial<RecentRequests>) =>

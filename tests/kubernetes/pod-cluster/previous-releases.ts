@@ -20,9 +20,11 @@ function previousRelease(version: string, commit: string, tag = version): Previo
   return { version, tag, commit, folder, chart, images };
 }
 
+export const LAST_WITHOUT_JOINS: PreviousRelease = previousRelease("0.8.0", "1680911f", "0.8.0-released");
 export const LAST_WITHOUT_SYNC_REPAIR: PreviousRelease = previousRelease("0.7.0", "94c3b40b", "0.7.0-released");
 
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
+  LAST_WITHOUT_JOINS,
   LAST_WITHOUT_SYNC_REPAIR,
   previousRelease("0.6.0", "177e375b", "0.6.0-released"),
   previousRelease("0.5.0", "58bcbfd4", "0.5.0-released"),
