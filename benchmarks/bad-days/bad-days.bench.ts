@@ -11,9 +11,9 @@
  */
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
+import { Installation } from "#tests/kubernetes/rig/installation.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type BenchmarkOptions, selectPhases, withBaseline } from "../figure.ts";
-import { Installation } from "../kubernetes/installation.ts";
 import { CALM, DAYS, type Day } from "./days.ts";
 import { openCluster } from "./kubernetes-cluster.ts";
 import { playDay } from "./play.ts";

@@ -10,7 +10,7 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
-import { runningStatus } from "../kubernetes/objects.ts";
+import { runningStatus } from "#tests/kubernetes/rig/objects.ts";
 import { type Day, type Failure, OVERFLOW_LABEL } from "./days.ts";
 import { DAY_LABEL, NAMESPACE, nodeName } from "./objects.ts";
 import type { Timeline } from "./timeline.ts";

@@ -14,10 +14,10 @@ import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { objectPath } from "#tests/kubernetes/agreement/api-server.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
+import { ALLOCATIONS_PATH } from "#tests/kubernetes/rig/installation.ts";
+import { matchmakerAccount } from "#tests/kubernetes/rig/objects.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { BenchmarkSkipped } from "../figure.ts";
-import { ALLOCATIONS_PATH } from "../kubernetes/installation.ts";
-import { matchmakerAccount } from "../kubernetes/objects.ts";
 import { DAY_LABEL, NAMESPACE } from "./objects.ts";
 import type { Cluster } from "./play.ts";
 

@@ -10,9 +10,9 @@ import {
   AllocationResponseSchema,
   GameServerSelector_GameServerState as State,
 } from "#proto/gen/allocation/allocation_pb.ts";
+import { ALLOCATIONS_PATH, type Installation, type Replica } from "#tests/kubernetes/rig/installation.ts";
+import { FLEET_SELECTOR } from "#tests/kubernetes/rig/objects.ts";
 import { readKubeconfig } from "#tests/process-harness/api.ts";
-import { ALLOCATIONS_PATH, type Installation, type Replica } from "./installation.ts";
-import { FLEET_SELECTOR } from "./objects.ts";
 
 export type Outcome =
   | { readonly type: "served"; readonly name: string }

@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CHECK_FLAGS, CheckCluster } from "#tests/kubernetes/rig/check-cluster.ts";
 import { Child, waitFor } from "#tests/kubernetes/rig/child.ts";
+import { nodeName } from "#tests/kubernetes/rig/objects.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import type { Benchmark, Figure } from "../figure.ts";
-import { nodeName } from "./objects.ts";
 import { peakMemory } from "./usage.ts";
 
 const NODES = 1000;

@@ -7,13 +7,13 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { FLEETS } from "#api/agones/resources.ts";
+import { type Component, Installation } from "#tests/kubernetes/rig/installation.ts";
+import { FLEET_NAME, GAME } from "#tests/kubernetes/rig/objects.ts";
+import { SimulatedNodes } from "#tests/kubernetes/rig/simulated-nodes.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median } from "../figure.ts";
 import { processCpuMs } from "../sdk-server/process-usage.ts";
 import { Callers } from "./callers.ts";
-import { type Component, Installation } from "./installation.ts";
-import { FLEET_NAME, GAME } from "./objects.ts";
-import { SimulatedNodes } from "./simulated-nodes.ts";
 
 const COMPONENTS: readonly Component[] = ["allocator", "controller", "extensions"];
 const PERIODS = 5;

@@ -22,14 +22,14 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { type Component, Installation, type Replica } from "#tests/kubernetes/rig/installation.ts";
+import { FLEET_NAME, GAME, readyServer } from "#tests/kubernetes/rig/objects.ts";
+import { SimulatedNodes } from "#tests/kubernetes/rig/simulated-nodes.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
 import { profileApiServer } from "./api-server-profile.ts";
 import { atRate, Callers } from "./callers.ts";
-import { type Component, Installation, type Replica } from "./installation.ts";
-import { FLEET_NAME, GAME, readyServer } from "./objects.ts";
-import { SimulatedNodes } from "./simulated-nodes.ts";
 import { formatCounts, peakMemory, readUsage, settledUsage, total, usageSince } from "./usage.ts";
 
 const PHASES = ["churn", "burst", "sustained", "rollout", "failover", "scale-down"] as const;

@@ -5,11 +5,11 @@ import { RETRY_MS } from "#allocation/admit/job.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { listAll } from "#kube/list-all.ts";
+import type { Installation } from "#tests/kubernetes/rig/installation.ts";
+import { FLEET_SELECTOR, readyServer } from "#tests/kubernetes/rig/objects.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import type { Figure } from "../figure.ts";
 import { atRate, type Callers, type Outcome } from "./callers.ts";
-import type { Installation } from "./installation.ts";
-import { FLEET_SELECTOR, readyServer } from "./objects.ts";
 import { formatCounts, readUsage, settledUsage, usageSince } from "./usage.ts";
 
 const BURST = 600;

@@ -21,12 +21,12 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { Installation } from "#tests/kubernetes/rig/installation.ts";
+import { readyServer } from "#tests/kubernetes/rig/objects.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, figureLine, selectPhases, withBaseline } from "../figure.ts";
 import { Callers } from "./callers.ts";
-import { Installation } from "./installation.ts";
-import { readyServer } from "./objects.ts";
 import { type Report, Rounds } from "./overload-rounds.ts";
 
 const LOADS = { deadline: "burst", disconnect: "burst", sustained: "sustained", loop: "loop", flood: "flood" } as const;

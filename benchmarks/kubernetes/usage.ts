@@ -1,8 +1,8 @@
 /** What Stadion's programs cost: API requests as their own metrics count them, CPU time and memory. Linux only. */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Installation, Replica } from "#tests/kubernetes/rig/installation.ts";
 import { processorMs } from "../cluster.ts";
-import type { Installation, Replica } from "./installation.ts";
 
 export type Counts = ReadonlyMap<string, number>;
 

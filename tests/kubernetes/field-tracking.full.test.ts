@@ -1,4 +1,7 @@
 /** Which objects have field tracking, with the chart on a real API server. */
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -9,26 +12,29 @@ import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { inFolder, ROOT } from "../../benchmarks/cluster.ts";
-import { Installation } from "../../benchmarks/kubernetes/installation.ts";
-import { FLEET_NAME, GAME } from "../../benchmarks/kubernetes/objects.ts";
-import { SimulatedNodes } from "../../benchmarks/kubernetes/simulated-nodes.ts";
+import { ROOT } from "../../tools/images/programs.ts";
+import { Installation } from "./rig/installation.ts";
+import { FLEET_NAME, GAME } from "./rig/objects.ts";
+import { SimulatedNodes } from "./rig/simulated-nodes.ts";
 
-const withFleet = (settings: readonly string[], run: (chart: Installation, nodes: SimulatedNodes) => Promise<void>) =>
-  inFolder(async (folder) => {
-    await using chart = await Installation.open(ROOT, folder, settings);
-    await using nodes = await SimulatedNodes.start(chart.client, 3);
-    await chart.startExtensions();
-    await chart.start("controller", 1);
-    await chart.client.create(FLEETS, {
-      apiVersion: "agones.dev/v1",
-      kind: "Fleet",
-      metadata: { name: FLEET_NAME, namespace: "default" },
-      spec: { replicas: 3, template: { spec: GAME } },
-    });
-    await nodes.untilReady(3);
-    await run(chart, nodes);
+async function withFleet(
+  settings: readonly string[],
+  run: (chart: Installation, nodes: SimulatedNodes) => Promise<void>,
+) {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-field-tracking-"));
+  await using chart = await Installation.open(ROOT, folder.path, settings);
+  await using nodes = await SimulatedNodes.start(chart.client, 3);
+  await chart.startExtensions();
+  await chart.start("controller", 1);
+  await chart.client.create(FLEETS, {
+    apiVersion: "agones.dev/v1",
+    kind: "Fleet",
+    metadata: { name: FLEET_NAME, namespace: "default" },
+    spec: { replicas: 3, template: { spec: GAME } },
   });
+  await nodes.untilReady(3);
+  await run(chart, nodes);
+}
 
 const managers = (object: object) => managedFieldsOf(object as JsonObject).map(({ manager }) => manager);
 

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { ALLOCATIONS_PATH } from "../../benchmarks/kubernetes/installation.ts";
-import { FLEET_SELECTOR } from "../../benchmarks/kubernetes/objects.ts";
 import { MANIFESTS } from "../../tools/chart/files.ts";
 import { KUBERNETES_VERSION } from "../../tools/kubernetes-tools.ts";
 import { Account } from "./rig/account.ts";
 import { gkeVersionFlag } from "./rig/clouds.ts";
 import { FEWER_PLUGINS } from "./rig/control-plane.ts";
+import { ALLOCATIONS_PATH } from "./rig/installation.ts";
+import { FLEET_SELECTOR } from "./rig/objects.ts";
 import type { Shortage } from "./rig/shortage.ts";
 import { expectBurstToBeServed, openShortage } from "./rig/shortage-case.ts";
 

@@ -9,7 +9,7 @@ import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { ALLOCATIONS_PATH, Installation } from "../../benchmarks/kubernetes/installation.ts";
+import { ALLOCATIONS_PATH, Installation } from "./rig/installation.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const selectors = [{ matchLabels: { "agones.dev/fleet": "arena" } }];

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { parseSync } from "oxc-parser";
-import { FORBIDDEN, LAYERS, PURE_FILE, PURE_IMPORTS } from "./layers.ts";
+import { FORBIDDEN, LAYERS, PURE_FILE, PURE_IMPORTS, TESTS_OF_BENCHMARKS } from "./layers.ts";
 
 export interface ImportError {
   readonly file: string;
@@ -70,6 +70,18 @@ function* brokenRules(own: string, layer: string, path: string): Generator<strin
     yield "decide files must be pure: they may import only api, rules and other decide files";
   else if (!isOutside && !within(path, [layer, ...(LAYERS[layer] ?? [])])) yield `${layer} may not import this module`;
   for (const { from, to, why } of FORBIDDEN) if (from.test(own) && to.test(path)) yield why;
+}
+
+/** Finds the imports from `tests/` to `benchmarks/`. The files in the result are relative to `root`. */
+export function benchmarkImports(root: string, files: readonly string[]): readonly ImportError[] {
+  const why = "is part of a benchmark. Move what tests share with benchmarks to tests/";
+  return files.flatMap((path) => {
+    const file = relative(root, path);
+    if (!file.startsWith("tests/") || TESTS_OF_BENCHMARKS.includes(file)) return [];
+    return specifiers(path)
+      .filter((specifier) => target(root, path, specifier)?.startsWith("benchmarks/"))
+      .map((imports) => ({ file, imports, why }));
+  });
 }
 
 /** Finds import cycles, including those through types. Each is a list of paths below `src/` that ends where it began. */

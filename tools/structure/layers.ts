@@ -63,6 +63,12 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
 export const PURE_FILE = /(^|\/)decide-[^/]*\.ts$/;
 export const PURE_IMPORTS: readonly string[] = ["api", "rules"];
 
+/** Benchmarks build on `tests/`, and not the reverse. These files are exempt, because they test the benchmark of the bad days. */
+export const TESTS_OF_BENCHMARKS: readonly string[] = [
+  "tests/system/fleets/bad-days.test.ts",
+  "tests/system/fleets/bad-days-results.test.ts",
+];
+
 /** Imports that are forbidden within a module. Both patterns match paths below `src/`. */
 export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; readonly why: string }[] = [
   {

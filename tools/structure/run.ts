@@ -2,7 +2,7 @@
 import { globSync } from "node:fs";
 import { join, relative } from "node:path";
 import { duplicates } from "./duplicates.ts";
-import { importCycles, importErrors } from "./imports.ts";
+import { benchmarkImports, importCycles, importErrors } from "./imports.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const src = join(root, "src");
@@ -29,6 +29,7 @@ for (const { file, imports, why } of importErrors(
 )) {
   violations.push(`src/${file}: ${imports} ${why}`);
 }
+for (const { file, imports, why } of benchmarkImports(root, all)) violations.push(`${file}: ${imports} ${why}`);
 const product = all.filter((file) => file.startsWith(`${src}/`) && !/\.test\.ts$|\/testing\//.test(file));
 for (const cycle of importCycles(src, product)) violations.push(`import cycle: ${cycle.join(" -> ")}`);
 for (const { first, second, text } of duplicates(all.filter((file) => !file.endsWith(".test.ts")))) {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { duplicates } from "./duplicates.ts";
-import { importCycles, importErrors } from "./imports.ts";
+import { benchmarkImports, importCycles, importErrors } from "./imports.ts";
 
 let src: string;
 beforeEach(() => {
@@ -54,6 +54,18 @@ describe("import directions", () => {
   ])("%s may not contain %s", (path, text, why) => {
     expect(violations(path, text)).toEqual([expect.stringContaining(why)]);
   });
+});
+
+test.each([
+  ["tests/kubernetes/a.test.ts", "../../benchmarks/cluster.ts", true],
+  ["tests/kubernetes/rig/a.ts", "../../../benchmarks/kubernetes/callers.ts", true],
+  ["tests/system/fleets/other.test.ts", "../../../benchmarks/bad-days/days.ts", true],
+  ["tests/system/fleets/bad-days.test.ts", "../../../benchmarks/bad-days/days.ts", false],
+  ["tests/kubernetes/a.test.ts", "./rig/objects.ts", false],
+  ["benchmarks/kubernetes/a.ts", "../cluster.ts", false],
+])("an import in %s of %s is refused as one of a benchmark: %s", (path, imports, isRefused) => {
+  const errors = benchmarkImports(src, [file(path, `import type { x } from "${imports}";`)]);
+  expect(errors).toMatchObject(isRefused ? [{ file: path, imports }] : []);
 });
 
 describe("duplicates", () => {

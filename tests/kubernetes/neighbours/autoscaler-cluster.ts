@@ -13,13 +13,13 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
-import { Installation } from "../../../benchmarks/kubernetes/installation.ts";
 import { bundle } from "../../../tools/build/bundle.ts";
 import { isBundled } from "../../../tools/bundled.mjs";
 import { CHART } from "../../../tools/chart/files.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { run } from "../pod-cluster/commands.ts";
 import { Child } from "../rig/child.ts";
+import { Installation } from "../rig/installation.ts";
 import { BOOT_TAINT, POOL_LABEL, SimulatedNodes } from "./simulated-nodes.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");

@@ -22,12 +22,12 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
-import { Installation } from "../../../benchmarks/kubernetes/installation.ts";
 import { bundle } from "../../../tools/build/bundle.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { moduleFile, neighbour } from "../../../tools/neighbour-programs.ts";
 import { retry, run } from "../pod-cluster/commands.ts";
 import { Child } from "../rig/child.ts";
+import { Installation } from "../rig/installation.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 

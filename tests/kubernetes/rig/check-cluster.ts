@@ -22,9 +22,9 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
 import { askForState } from "#tests/controller-harness/changes.ts";
-import { ROOT } from "../../../benchmarks/cluster.ts";
-import { Installation } from "../../../benchmarks/kubernetes/installation.ts";
-import { cloudNode, GAME, runningStatus } from "../../../benchmarks/kubernetes/objects.ts";
+import { ROOT } from "../../../tools/images/programs.ts";
+import { Installation } from "./installation.ts";
+import { cloudNode, GAME, runningStatus } from "./objects.ts";
 
 export const POOL_LABEL = "cloud.google.com/gke-nodepool";
 /** What the check needs here besides a kubeconfig. */

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { ALLOCATIONS_PATH } from "../../../benchmarks/kubernetes/installation.ts";
 import { census, serversOf } from "../controllers/objects.ts";
 import { Account } from "./account.ts";
+import { ALLOCATIONS_PATH } from "./installation.ts";
 import { allocate, type Queuing, type Setup, Shortage } from "./shortage.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");

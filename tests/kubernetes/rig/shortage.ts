@@ -12,11 +12,11 @@ import { createClient } from "#kube/api-client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { ALLOCATIONS_PATH, Installation } from "../../../benchmarks/kubernetes/installation.ts";
-import { FLEET_NAME, GAME } from "../../../benchmarks/kubernetes/objects.ts";
-import { SimulatedNodes } from "../../../benchmarks/kubernetes/simulated-nodes.ts";
 import { Account } from "./account.ts";
 import { FEWER_PLUGINS } from "./control-plane.ts";
+import { ALLOCATIONS_PATH, Installation } from "./installation.ts";
+import { FLEET_NAME, GAME } from "./objects.ts";
+import { SimulatedNodes } from "./simulated-nodes.ts";
 
 /** From the API server's own metrics. */
 export interface Queuing {

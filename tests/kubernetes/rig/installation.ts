@@ -12,16 +12,16 @@ import type { Client } from "#kube/client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { ApiServer, objectPath } from "#tests/kubernetes/agreement/api-server.ts";
-import { KNOWN_CLUSTER } from "#tests/kubernetes/chart/render.ts";
-import { retry, run } from "#tests/kubernetes/pod-cluster/commands.ts";
-import { Child, waitFor } from "#tests/kubernetes/rig/child.ts";
-import { type ControlPlane, startControlPlane } from "#tests/kubernetes/rig/control-plane.ts";
-import { accountKubeconfig } from "#tests/kubernetes/rig/permissions.ts";
-import { RigService } from "#tests/kubernetes/rig/service.ts";
-import type { IMAGES } from "../../tools/images/images.ts";
-import { installEtcd, installTools, tool } from "../../tools/kubernetes-tools.ts";
+import type { IMAGES } from "../../../tools/images/images.ts";
+import { installEtcd, installTools, tool } from "../../../tools/kubernetes-tools.ts";
+import { ApiServer, objectPath } from "../agreement/api-server.ts";
+import { KNOWN_CLUSTER } from "../chart/render.ts";
+import { retry, run } from "../pod-cluster/commands.ts";
+import { Child, waitFor } from "./child.ts";
+import { type ControlPlane, startControlPlane } from "./control-plane.ts";
 import { matchmakerAccount } from "./objects.ts";
+import { accountKubeconfig } from "./permissions.ts";
+import { RigService } from "./service.ts";
 
 export type Component = "controller" | "extensions" | "allocator";
 

@@ -1,4 +1,4 @@
-/** The objects of the Kubernetes benchmarks, with the size that they have in production. */
+/** The objects that tests and benchmarks put on a real API server, with the size that they have in production. */
 import { hash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { defaultGameServer } from "#api/agones/defaults.ts";

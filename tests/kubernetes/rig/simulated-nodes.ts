@@ -18,7 +18,6 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
-import { msPerOperation } from "../allocation/allocator-load.ts";
 import { cloudNode, FLEET_SELECTOR, nodeName, runningStatus, SERVERS_PER_NODE } from "./objects.ts";
 
 const WORKERS = 16;
@@ -42,7 +41,11 @@ export class SimulatedNodes implements AsyncDisposable {
   /** Creates nodes for `servers` game servers, with a quarter to spare. The games write with `sdkClient`. */
   static async start(client: Client, servers: number, sdkClient = client): Promise<SimulatedNodes> {
     const count = Math.ceil((1.25 * servers) / SERVERS_PER_NODE) + 2;
-    await msPerOperation(count, WORKERS, (index) => client.create(NODES, cloudNode(index)));
+    let next = 0;
+    const worker = async (): Promise<void> => {
+      while (next < count) await client.create(NODES, cloudNode(next++));
+    };
+    await Promise.all(Array.from({ length: WORKERS }, worker));
     return new SimulatedNodes(client, sdkClient, count);
   }
 
