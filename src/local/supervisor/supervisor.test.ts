@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import type { AgentIdentity } from "../agent.ts";
 import type { ClusterEvent } from "../events.ts";
@@ -26,6 +26,10 @@ beforeEach(() => {
   agent = { identity: undefined };
 });
 afterEach(() => {
+  // A script may still be starting. Once its folder has moved, it has either logged its PID or will exit by itself.
+  const closed = `${home}-closed`;
+  renameSync(home, closed);
+  events = join(closed, "events");
   for (const pid of happened().flatMap((event) => /^\S+ (\d+) starts$/.exec(event)?.[1] ?? [])) {
     try {
       process.kill(Number(pid), "SIGKILL");
@@ -33,7 +37,7 @@ afterEach(() => {
       // Already exited, as expected.
     }
   }
-  rmSync(home, { recursive: true, force: true });
+  rmSync(closed, { recursive: true, force: true });
 });
 
 const happened = (): readonly string[] =>
@@ -56,10 +60,11 @@ function script(name: string, work: string): string {
   const file = join(home, `${name}.mjs`);
   writeFileSync(
     file,
-    `import { appendFileSync } from "node:fs";
+    `import { appendFileSync, existsSync } from "node:fs";
     const tell = (what) => appendFileSync(${JSON.stringify(events)}, "${name} " + what + "\\n");
     process.on("SIGTERM", () => { tell("ends"); process.exit(0); });
     tell(process.pid + " starts");
+    if (!existsSync(${JSON.stringify(home)})) process.exit(1);
     setInterval(() => {}, 1000);
     ${work}`,
   );
@@ -300,6 +305,7 @@ test("Ctrl-C ends a start that waits for an unresponsive agent, and its game ser
 
 test("restarts an agent that stays unresponsive, but not one that recovers", async () => {
   const hung = spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "ignore" });
+  onTestFinished(() => void hung.kill("SIGKILL"));
   const ended = once(hung, "exit");
   agent.identity = { ...AGENT, pid: hung.pid ?? 0 };
   const supervisor = supervise(SEND_READY);
