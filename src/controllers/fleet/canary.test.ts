@@ -1,5 +1,5 @@
 /** Canary releases under the real controllers and allocation engine. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { CanaryStep } from "#api/agones/fleet/fleet-rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -7,6 +7,9 @@ import { conditionOfFleet, inState, versionOf, withFleet } from "#tests/controll
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { Traffic, type TrafficOptions } from "#tests/controller-harness/traffic.ts";
 import type { World } from "#tests/controller-harness/world.ts";
+
+// These tests never wait for real time, but a release takes seconds of CPU, which a busy machine hands out slowly.
+vi.setConfig({ testTimeout: 120_000 });
 
 async function withCanary(steps: readonly CanaryStep[], version: string, options: TrafficOptions = {}) {
   const world = await withFleet(undefined);
