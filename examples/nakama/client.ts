@@ -1,0 +1,68 @@
+/**
+ * A player for the example plugin, on Nakama's HTTP and WebSocket API. `client.ts` waits for the matchmaker to find a second player, and
+ * `client.ts join [QUERY]` picks a match from the list. It then passes lines between the terminal and the lobby.
+ */
+import { randomUUID } from "node:crypto";
+import { connect } from "node:net";
+
+interface Invitation {
+  readonly id: string;
+  readonly address: string;
+  readonly port: number;
+  readonly ticket: string;
+}
+
+const [mode, query = "free>=1"] = process.argv.slice(2);
+const { NAKAMA_URL = "http://127.0.0.1:7350", NAKAMA_SERVER_KEY = "defaultkey" } = process.env;
+
+async function post<T>(path: string, authorization: string, body: object): Promise<T> {
+  const response = await fetch(NAKAMA_URL + path, {
+    method: "POST",
+    headers: { authorization },
+    body: JSON.stringify(body),
+  });
+  if (!response.ok) throw new Error(await response.text());
+  return (await response.json()) as T;
+}
+
+/** Nakama's own message `matchmaker_matched` comes first, but only the plugin's notification has the server. */
+function findMatch(token: string): Promise<Invitation> {
+  const socket = new WebSocket(`${NAKAMA_URL.replace(/^http/, "ws")}/ws?token=${token}`);
+  return new Promise<Invitation>((resolve, reject) => {
+    socket.onopen = () => socket.send(JSON.stringify({ matchmaker_add: { min_count: 2, max_count: 2, query: "*" } }));
+    socket.onclose = () => reject(new Error("Nakama closed the connection"));
+    socket.onmessage = ({ data }) => {
+      const message = JSON.parse(data);
+      if (message.matchmaker_ticket) console.log("Waiting for another player");
+      if (message.matchmaker_matched) console.log("Waiting for a server");
+      for (const { subject, content } of message.notifications?.notifications ?? []) {
+        if (subject === "match_ready") resolve(JSON.parse(content));
+        if (subject === "match_failed") reject(new Error("No server is available"));
+      }
+    };
+  }).finally(() => socket.close());
+}
+
+async function joinFromList(token: string): Promise<Invitation> {
+  const rpc = <T>(name: string, payload: object) => post<T>(`/v2/rpc/${name}?unwrap`, `Bearer ${token}`, payload);
+  const { matches } = await rpc<{ matches: readonly { id: string }[] }>("list_matches", { query });
+  if (!matches[0]) throw new Error("No match was found");
+  return rpc("join_match", { id: matches[0].id });
+}
+
+async function play(): Promise<void> {
+  const key = `Basic ${btoa(`${NAKAMA_SERVER_KEY}:`)}`;
+  const { token } = await post<{ token: string }>("/v2/account/authenticate/device", key, { id: randomUUID() });
+  const { id, address, port, ticket } = await (mode === "join" ? joinFromList(token) : findMatch(token));
+  console.log(`Match ${id} is at ${address}:${port}`);
+  const game = connect(port, address).on("error", fail);
+  game.write(`${ticket}\n`);
+  process.stdin.pipe(game).pipe(process.stdout);
+}
+
+function fail(error: Error): void {
+  console.error(error.message);
+  process.exit(1);
+}
+
+await play().catch(fail);

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"maps"
+	"testing"
+
+	"github.com/heroiclabs/nakama-common/runtime"
+)
+
+// backend stands in for Nakama and its fleet manager.
+type backend struct {
+	runtime.NakamaModule
+	callback runtime.FmCreateCallbackFn
+	tickets  map[string]any
+}
+
+type fleet struct {
+	runtime.FleetManager
+	*backend
+}
+
+func (b *backend) GetFleetManager() runtime.FleetManager { return fleet{backend: b} }
+
+func (f fleet) Create(
+	_ context.Context, _ int, _ []string, _ []runtime.FleetUserLatencies, _ map[string]any, callback runtime.FmCreateCallbackFn,
+) (map[string]string, error) {
+	f.callback = callback
+	return nil, nil
+}
+
+func (b *backend) NotificationSend(ctx context.Context, user, _ string, content map[string]any, _ int, _ string, isStored bool) error {
+	if ctx.Err() == nil && !isStored {
+		b.tickets[user] = content["ticket"]
+	}
+	return nil
+}
+
+func TestEachPlayerGetsTheirOwnTicketAfterTheHook(t *testing.T) {
+	nk := &backend{tickets: map[string]any{}}
+	ctx, cancel := context.WithCancel(t.Context())
+	onMatched(ctx, nil, nil, nk, nil)
+	cancel()
+	sessions := []*runtime.SessionInfo{{UserId: "ana", SessionId: "a"}, {UserId: "ben", SessionId: "b"}}
+	nk.callback(runtime.CreateSuccess, &runtime.InstanceInfo{ConnectionInfo: &runtime.ConnectionInfo{}}, sessions, nil, nil)
+	if want := map[string]any{"ana": "a", "ben": "b"}; !maps.Equal(nk.tickets, want) {
+		t.Fatalf("got %v, want %v", nk.tickets, want)
+	}
+}
