@@ -1,16 +1,18 @@
 /** `npm run check -- sdks [ID…]`: runs the formatter, linter and type checker of each SDK and allocator client. */
 import { availableParallelism } from "node:os";
 import { ALL_CLIENTS } from "#tests/clients/packages.ts";
-import { loadSdk, SDK_IDS, selectIds } from "./sdk.ts";
+import { NAKAMA_CHECKS, NAKAMA_ID } from "./nakama.ts";
+import { loadSdk, SDK_IDS, type Sdk, selectIds } from "./sdk.ts";
 import { Workspace } from "./workspace.ts";
 
-const queue = selectIds(process.argv.slice(2), [...SDK_IDS, ...Object.keys(ALL_CLIENTS)]).values();
+const clients: Record<string, Pick<Sdk, "checks">> = { ...ALL_CLIENTS, [NAKAMA_ID]: { checks: NAKAMA_CHECKS } };
+const queue = selectIds(process.argv.slice(2), [...SDK_IDS, ...Object.keys(clients)]).values();
 const failures: string[] = [];
 let passed = 0;
 
 async function work(): Promise<void> {
   for (const id of queue) {
-    const { checks } = ALL_CLIENTS[id] ?? (await loadSdk(id)).sdk;
+    const { checks } = clients[id] ?? (await loadSdk(id)).sdk;
     const workspace = new Workspace(id);
     for (const [name, check] of Object.entries(checks ?? {})) {
       try {

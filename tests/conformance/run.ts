@@ -2,6 +2,7 @@
 import { ALL_CLIENTS } from "#tests/clients/packages.ts";
 import { runTests } from "../../tools/tests/vitest.ts";
 import { CLIENTS } from "./clients.ts";
+import { NAKAMA_ID } from "./nakama.ts";
 import { loadSdk, SDK_IDS, selectIds } from "./sdk.ts";
 
 /** These take long to build, or repeat the tests of another SDK or of `npm test`. */
@@ -11,7 +12,7 @@ const args = process.argv.slice(2);
 const firstOption = args.findIndex((argument) => argument.startsWith("-"));
 const options = firstOption < 0 ? [] : args.splice(firstOption);
 const selected = new Set(
-  selectIds(args, [...SDK_IDS, ...Object.keys(CLIENTS), "allocator", ...Object.keys(ALL_CLIENTS)]),
+  selectIds(args, [...SDK_IDS, ...Object.keys(CLIENTS), "allocator", ...Object.keys(ALL_CLIENTS), NAKAMA_ID]),
 );
 if (args.length === 0) for (const id of SDK_IDS) if ((await loadSdk(id)).sdk.isOptional) selected.delete(id);
 if (args.length === 0 && process.env.STADION_SMOKE) for (const id of NOT_IN_SMOKE_RUN) selected.delete(id);
