@@ -62,6 +62,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   unreal: { needs: [GIT], build: (release) => packSources(release, "sdks", "unreal") },
   "client-csharp": { needs: [GIT, DOTNET_SDK], build: (release) => packDotnet(release, "clients/csharp") },
   "client-go": { needs: [GIT], build: (release) => packSources(release, "clients", "go") },
+  "client-nakama": { needs: [GIT], build: packNakama },
   "client-node": { needs: [GIT, NPM], build: (release) => packNode(release, "clients/node") },
   "client-python": { needs: [GIT, PYTHON], build: (release) => packPython(release, "clients/python") },
 };
@@ -140,6 +141,15 @@ async function packUnity(release: Release): Promise<void> {
 async function packSources(release: Release, parent: "sdks" | "clients", language: string): Promise<void> {
   const name = `stadion-${parent === "sdks" ? "sdk" : "client"}-${language}-${release.version}`;
   await compress(release, await stage(release, `${parent}/${language}`), name, `${name}.tar.gz`);
+}
+
+/** It keeps the checkout's layout, because each module finds the next by a relative path. */
+async function packNakama(release: Release): Promise<void> {
+  const name = `stadion-client-nakama-${release.version}`;
+  const folder = release.workspace.path("nakama", "source");
+  for (const source of ["clients/go", "clients/nakama", "examples/nakama"])
+    cpSync(await stage(release, source), join(folder, source), { recursive: true });
+  await compress(release, folder, name, `${name}.tar.gz`);
 }
 
 async function compress({ output }: Release, folder: string, topFolder: string, file: string): Promise<void> {
