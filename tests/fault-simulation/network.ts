@@ -129,6 +129,8 @@ export class Link {
   droppedUntil = 0;
   /** Watch events are held back until this time. */
   stalledUntil = 0;
+  /** Until this time, a watch expires in place of its next event. */
+  expiresUntil = 0;
   /** The revision up to which the process has been sent all GameServer changes. */
   deliveredRevision = 0;
   readonly #network: Network;
@@ -266,6 +268,7 @@ export class Link {
     };
     try {
       for await (const batch of source) {
+        if (timeline.now < this.expiresUntil) throw statusError("Expired", "too old");
         if (timeline.chance(this.#failureRate / 10))
           throw timeline.chance(0.5) ? new TransportError("connection reset") : statusError("Expired", "too old");
         deliver(() => {

@@ -1,29 +1,25 @@
 /** Parties, and the backends that find them a game. Each call goes to any backend, and each backend has a Node.js client of its own. */
 
-import {
-  type AllocateRequest,
-  type Allocation,
-  AllocatorClient,
-  AllocatorError,
-  type MatchName,
-} from "../../../clients/node/src/index.ts";
+import type { AllocateRequest, Allocation, AllocatorClient, MatchName } from "../../../clients/node/src/index.ts";
 import type { EntryOf } from "../judge/history.ts";
 import type { Dice } from "../timeline.ts";
 import {
-  AwkwardGame,
   DEFAULT_SETTINGS,
   gameConfirms,
   HAS_CLAIM,
   LOCK,
   loadMsOf,
   MISSING_MAP,
-  type Party,
   REQUEST,
   TICKET,
 } from "./awkward-game.ts";
+import { type Answer, type Backend, backendOf, type Question, recordCall } from "./backend.ts";
 import { type Context, FAR, FLEET, HOME } from "./context.ts";
-import { callerRegion, callRoutes, urlOf } from "./http.ts";
+import { Follower } from "./follower.ts";
+import { Guests } from "./guests.ts";
+import { callerRegion, urlOf } from "./http.ts";
 import { allocateOnce } from "./plain-caller.ts";
+import { connect } from "./players.ts";
 
 /** How long players try to connect, beyond the game's load. */
 const CONNECT_MS = 8000;
@@ -33,20 +29,7 @@ type Called = EntryOf<"called">;
 type Kind = EntryOf<"requested">["kind"];
 
 /** What a party asks for, in place of its own choice. */
-export type Wish = Partial<Pick<EntryOf<"requested">, "kind" | "world">>;
-
-interface Backend {
-  readonly name: string;
-  /** The regions whose URLs it has, with its own first. */
-  readonly regions: readonly [string, ...string[]];
-  readonly client: AllocatorClient;
-}
-
-const backendOf = (name: string, regions: Backend["regions"]): Backend => ({
-  name,
-  regions,
-  client: new AllocatorClient({ url: regions.map(urlOf) }),
-});
+export type Wish = Partial<Pick<EntryOf<"requested">, "kind" | "world" | "isTrial">>;
 
 const milliseconds = (seconds: number | undefined): number | undefined => seconds && seconds * 1000;
 
@@ -55,6 +38,7 @@ export class Backends {
   readonly all: readonly Backend[];
   /** A world without a region must always go to the same cluster. */
   readonly forWorlds = backendOf("worlds", [HOME]);
+  readonly follower: Follower | undefined;
   readonly unfinished = new Set<string>();
   /** Of the last private match. */
   lastResponse: Allocation | undefined;
@@ -68,6 +52,7 @@ export class Backends {
       backendOf("eu-2", hasBoth ? [HOME, FAR] : [HOME]),
       hasBoth ? backendOf("us-1", [FAR, HOME]) : backendOf("eu-3", [HOME]),
     ];
+    this.follower = context.has("follows-ends") ? new Follower(context, hasBoth ? [HOME, FAR] : [HOME]) : undefined;
   }
 
   /** A final party asks for a private match with valid settings, waits for it and plays briefly. */
@@ -100,8 +85,10 @@ class Match {
   readonly #id: string;
   readonly #dice: Dice;
   readonly #isFinal: boolean;
+  readonly #isTrial: boolean;
   readonly #kind: Kind;
   readonly #request: AllocateRequest;
+  readonly #guests: Guests | undefined;
   readonly #calls: Promise<unknown>[] = [];
 
   constructor(backends: Backends, id: string, isFinal: boolean, wish: Wish) {
@@ -111,14 +98,18 @@ class Match {
     this.#id = id;
     this.#dice = backends.context.dice(id);
     this.#isFinal = isFinal;
+    this.#isTrial = wish.isTrial ?? false;
     const [isWorld, isBackfill] = [this.#sometimes(0.25) && has("worlds"), this.#sometimes(0.3) && has("backfill")];
     this.#kind = wish.kind ?? (isWorld ? "world" : isBackfill ? "backfill" : "private");
     const echoes = this.#sometimes(0.5) && has("echoes") && this.#kind === "private";
     this.#request = {
       ...this.#commonFields(),
       ...this.#ownFields(echoes),
+      ...(wish.isTrial && { selectors: [{ matchLabels: { updated: "true" } }], waitSeconds: 20 }),
       ...(wish.world && { world: wish.world, scheduling: this.#dice.pick(["Packed", "Distributed"] as const) }),
     };
+    const host = { match: id, request: this.#request, connectMs: this.#connectMs, pickBackend: this.#pickBackend };
+    this.#guests = has("joins") && !isFinal ? new Guests(backends, host) : undefined;
     const { world, parameters, claimTimeoutSeconds, loadSeconds, seats, labels, counters } = this.#request;
     record({
       type: "requested",
@@ -133,17 +124,21 @@ class Match {
       values: { ...(labels && { locked: "true" }), ...(counters && { rooms: "1", teams: id }) },
       hasId: this.#request.matchId !== undefined,
       echoes,
+      isTrial: wish.isTrial,
     });
   }
 
   async run(): Promise<void> {
     const { has, timeline } = this.#context;
-    const isNoShow = this.#sometimes(this.#kind === "private" ? 0.1 : 0.25);
+    const isNoShow = this.#sometimes(this.#kind === "private" ? 0.1 : 0.25) || this.#isTrial;
     const lost: string[] = [];
+    this.#guests?.onRequest();
     while (lost.length <= MAX_REPLACEMENTS) {
       const since = timeline.now;
       const server = await this.#findServer(lost);
+      if (server && isNoShow) this.#guests?.onNoShow(server);
       if (!server || isNoShow || (await this.#play(server, since))) break;
+      this.#guests?.onLoss(server);
       if (has("evictions") && !has("plain")) await timeline.sleep(1000).then(() => this.#get(server));
       if (this.#isFinal || !has("replaces", "repeats")) break;
       lost.push(server.name);
@@ -151,7 +146,7 @@ class Match {
     }
     // A lost server may outlast its replacement.
     if (lost.length > 0 && this.#request.matchId) await timeline.sleep(2000).then(() => this.#get());
-    await Promise.all(this.#calls);
+    await Promise.all([...this.#calls, this.#guests?.leave()]);
   }
 
   #sometimes(probability: number): boolean {
@@ -160,6 +155,10 @@ class Match {
 
   get #loadSeconds(): number {
     return 5 + (this.#context.has("launch") ? loadMsOf(this.#context) / 1000 : 0);
+  }
+
+  get #connectMs(): number {
+    return this.#loadSeconds * 1000 + CONNECT_MS;
   }
 
   #commonFields(): AllocateRequest {
@@ -221,6 +220,7 @@ class Match {
     else if (lost.length === 0 && has("slow-writes") && this.#request.matchId && this.#context.clusters.size === 1)
       this.#calls.push(this.#allocate("repeat", this.#request));
     const server = (await ask(first)) ?? (has("repeats") ? await timeline.sleep(1000).then(() => ask()) : undefined);
+    if (server) this.#backends.follower?.follow(this.#id, server);
     if (server && has("rejoins") && this.#sometimes(0.5)) this.#calls.push(this.#get(server));
     if (server && this.#kind === "private") this.#backends.lastResponse = server;
     return server;
@@ -228,39 +228,23 @@ class Match {
 
   /** Resolves with false if the players want another server. */
   async #play(allocation: Allocation, since: number): Promise<boolean> {
-    const { timeline, record, has } = this.#context;
-    const names = { match: this.#id, server: allocation.name };
-    const over = new AbortController();
-    const finish = (type: "cut" | "finished"): void => {
-      if (!over.signal.aborted) record({ type, ...names });
-      over.abort();
-    };
-    const party = {
-      match: this.#id,
-      world: this.#request.world,
-      seats: this.#request.seats?.players ?? [],
-      drop: () => finish("cut"),
-    };
-    const game = await this.#connect(allocation.name, party);
-    if (!game) {
-      record({ type: "stranded", ...names, since });
-      return false;
-    }
+    const { timeline, has } = this.#context;
+    const party = { match: this.#id, world: this.#request.world, seats: this.#request.seats?.players ?? [] };
+    const game = await connect(this.#context, party, { server: allocation.name, since, connectMs: this.#connectMs });
+    if (!game) return false;
     if (this.#request.claimTimeoutSeconds && !gameConfirms(this.#context))
       this.#calls.push(this.#write("confirm", allocation));
     const endsAt = timeline.now + (this.#isFinal ? 1000 : this.#dice.pick([3000, 6000, 9000, 25_000]));
     while (timeline.now < endsAt) {
-      if (await this.#context.waitUntil(this.#dice.between(500, 4000), () => over.signal.aborted)) return false;
+      if (await this.#context.waitUntil(this.#dice.between(500, 4000), game.isOver)) return false;
+      this.#guests?.onPlay(allocation);
       if (this.#request.matchId && !this.#isFinal) this.#calls.push(this.#askAgain(allocation));
     }
-    await this.#context.waitUntil(
-      Infinity,
-      () => over.signal.aborted || !this.#context.partitioned.has(allocation.name),
-    );
-    if (over.signal.aborted) return false;
+    await game.untilReachable();
+    if (game.isOver()) return false;
     if (this.#sometimes(0.5) && has("end-match") && this.#kind === "private") await this.#write("end", allocation);
-    finish("finished");
-    void game.leave(party);
+    game.leave();
+    this.#guests?.onFinish(allocation);
     if (has("late-calls") && this.#kind === "private" && !this.#isFinal) await this.#callLate(allocation);
     if (this.#sometimes(0.5) && has("keys") && has("reuse", "ready-again") && this.#kind === "private")
       await this.#repeatLate(allocation);
@@ -290,16 +274,6 @@ class Match {
       this.#backends.forWorlds,
     );
     if (again) await this.#write("end", again);
-  }
-
-  async #connect(server: string, party: Party): Promise<AwkwardGame | undefined> {
-    let joined: AwkwardGame | undefined;
-    await this.#context.waitUntil(this.#loadSeconds * 1000 + CONNECT_MS, () => {
-      const game = this.#context.podOf(server)?.game;
-      if (game instanceof AwkwardGame && game.join(party)) joined = game;
-      return joined;
-    });
-    return joined;
   }
 
   /** A late or returning player reaches a backend that knows only the match's ID. */
@@ -360,39 +334,20 @@ class Match {
     );
   }
 
-  #pickBackend(): Backend {
+  readonly #pickBackend = (): Backend => {
     if (this.#kind === "world") return this.#backends.forWorlds;
     const backend = this.#dice.pick(this.#backends.all);
     // A short-lived process has no connections, and knows of no outage.
     const isNew = this.#sometimes(0.4) && this.#context.has("distant", "dead-region");
     return isNew ? backendOf(`${backend.regions[0]}-new`, backend.regions) : backend;
-  }
+  };
 
-  /** Records the call. Resolves with undefined if it fails. */
-  async #call<T>(
-    what: Pick<Called, "call" | "region" | "server" | "replaces">,
+  #call<T>(
+    question: Omit<Question, "match">,
     send: (client: AllocatorClient) => Promise<T>,
-    describe: (response: T) => Pick<Called, "server" | "result" | "reason">,
-    { name, regions, client }: Backend = this.#pickBackend(),
+    describe: (response: T) => Answer,
+    backend = this.#pickBackend(),
   ): Promise<T | undefined> {
-    const { timeline, record } = this.#context;
-    const called = {
-      type: "called",
-      ...what,
-      match: this.#id,
-      backend: name,
-      via: regions.length === 1 ? regions[0] : undefined,
-      since: timeline.now,
-    } as const;
-    try {
-      const routes = new Set<string>();
-      const response = await callerRegion.run(regions[0], () => callRoutes.run(routes, send, client));
-      record({ ...called, ...describe(response), isRerouted: routes.size > 1 });
-      return response;
-    } catch (error) {
-      if (!(error instanceof AllocatorError)) throw error;
-      record({ ...called, error: error.name, reason: error.reason, message: error.message });
-      return undefined;
-    }
+    return recordCall(this.#context, backend, { ...question, match: this.#id }, send, describe);
   }
 }

@@ -25,6 +25,8 @@ export class Context {
   readonly partitioned = new Set<string>();
   /** The time that a packet takes between the regions. */
   readonly oneWayMs: number;
+  /** Parties arrive, and faults may begin. */
+  hasTraffic = false;
   /** The fleets have had their time to recover, and no further fault occurs. */
   hasSettled = false;
   readonly #listeners = new Set<(entry: Entry) => void>();

@@ -48,6 +48,15 @@ test.for<Feature[]>([
   expect(results).toEqual(expect.arrayContaining(["Loaded", "Running", "Listed", "Ended", "AlreadyEnded"]));
 });
 
+test("guests join their own matches, and a backend hears how each has ended", { tags: "slow" }, async () => {
+  const guests: Feature[] = ["keys", "claims", "seats", "joins", "late-joins"];
+  const history = await run(1, [...guests, "reuse", "follows-ends", "backend-restarts", "crashes"]);
+  const joins = select(history, "called", { call: "join" }).map(({ reason = "Joined" }) => reason);
+  expect(joins).toEqual(expect.arrayContaining(["Joined", "MATCH_FULL", "SERVER_ENDED"]));
+  const outcomes = select(history, "told").map(({ outcome }) => outcome);
+  expect(outcomes).toEqual(expect.arrayContaining(["Completed", "Failed", "Cancelled"]));
+});
+
 test("a repeat stays with a cluster that lacks its API server", { tags: "slow" }, async () => {
   const history = await run(21, ["keys", "regions", "repeats", "slow-load", "api-outages"]);
   expect(select(history, "called", { call: "repeat" }).some(({ error }) => error)).toBe(true);

@@ -88,6 +88,8 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
   const backends = new Backends(context);
   const partiesLeave = (): Promise<void> =>
     home.expectWithin(RECOVERY_MS, "every call finishes", () => [...backends.unfinished][0]);
+  context.hasTraffic = true;
+  context.timeline.after(TRAFFIC_MS, () => Object.assign(context, { hasTraffic: false }));
   context.during("parties", PARTY_INTERVAL_MS, () => backends.serveParty());
   startTypedUpdates(context);
   startRaces(context, backends);
@@ -109,6 +111,7 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
   if (has("plain")) await context.timeline.sleep(1000);
   for (let party = 0; party < FINAL_PARTIES; party++) home.supervise("a party", backends.serveParty(true));
   await partiesLeave();
+  await backends.follower?.stop();
   if (has("typed-server-updates")) await tried(updateWithoutNulls(context));
   // An SDK call is recorded when it returns, so the history must not end between its write and its response.
   await context.timeline.sleep(1000);

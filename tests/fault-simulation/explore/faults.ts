@@ -20,7 +20,7 @@ interface Target {
   readonly until: number;
 }
 
-type Damage = Pick<EntryOf<"fault">, "impairs" | "sidecarOf" | "until">;
+type Damage = Pick<EntryOf<"fault">, "impairs" | "sidecarOf" | "until" | "forgetsEnds">;
 
 const PROGRAMS: readonly Part[] = ["allocator", "controller", "sidecar"];
 /** The time until another replica takes over a Lease. */
@@ -49,8 +49,11 @@ function changeApi<T extends object>(target: T, values: Partial<T>): Damage {
   return { impairs: PROGRAMS };
 }
 
-const failRequests = ({ cluster }: Target, rate: number): Damage =>
-  changeApi(cluster.network.conditions, { failureRates: { allocator: rate, controller: rate, sidecar: rate } });
+/** Some watches expire too. */
+const failRequests = ({ cluster }: Target, rate: number): Damage => ({
+  ...changeApi(cluster.network.conditions, { failureRates: { allocator: rate, controller: rate, sidecar: rate } }),
+  forgetsEnds: true,
+});
 
 const commitLate = ({ cluster, dice }: Target, rate: number): Damage =>
   changeApi(cluster.network, {
@@ -95,7 +98,15 @@ function killAllocator({ cluster: { allocators, processors }, dice, until }: Tar
     return { impairs: ["network"], until: process.pausedUntil };
   }
   process.kill();
-  return { impairs: ["network"] };
+  return { impairs: ["network"], forgetsEnds: true };
+}
+
+/** An allocator's watches miss every change for a while, and it must then list again. */
+function expireWatches({ cluster: { allocators }, dice, until }: Target): Damage {
+  const { link } = dice.pick(allocators);
+  link.stalledUntil = Math.max(link.stalledUntil, until);
+  link.expiresUntil = link.stalledUntil;
+  return { impairs: ["allocator"], until: link.stalledUntil, forgetsEnds: true };
 }
 
 function changeLeader({ cluster: { leader }, dice, until }: Target): Damage | undefined {
@@ -154,6 +165,7 @@ const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
       changeApi(network.conditions, { capacity: settings.capacity, writeLatencyMs: settings.writeLatencyMs }),
   },
   stalls: { everyMs: 4000, longestMs: 5000, start: stall },
+  relists: { everyMs: 25_000, longestMs: 12_000, start: expireWatches },
   "allocator-kills": { everyMs: 8000, longestMs: 0, start: killAllocator },
   "leader-changes": { everyMs: 30_000, longestMs: 20_000, start: changeLeader },
 };
@@ -330,6 +342,7 @@ async function restoreEtcd(context: Context): Promise<void> {
     region,
     impairs: PROGRAMS,
     losesData: true,
+    forgetsEnds: true,
     until: timeline.now + RESTORE_PAUSE_MS,
   });
   cluster.network.downUntil = timeline.now + 5000;

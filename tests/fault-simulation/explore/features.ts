@@ -83,6 +83,10 @@ const CHOICES = table({
   backfill: { chance: 0.6, needs: ["seats"] },
   echoes: { chance: 0.25 },
   director: { chance: 0.3, needs: ["launch"], excludes: ["no-sdk", "backfill", "worlds"] },
+  // A director's update would undo a join, as it would a backfill.
+  joins: { chance: 0.7, needs: ["seats"], excludes: ["director"] },
+  "late-joins": { chance: 0.7, needs: ["joins"] },
+  "follows-ends": { chance: 0.6, isExtension: true },
   "typed-server-updates": { chance: 0.15 },
   "typed-fleet-updates": { chance: 0.15 },
 
@@ -104,6 +108,9 @@ const CHOICES = table({
   "api-outages": { chance: 0.15 },
   "slow-api": { chance: 0.15 },
   stalls: { chance: 0.15 },
+  "stale-joins": { chance: 0.5, needs: ["late-joins"] },
+  relists: { chance: 0.3, needs: ["follows-ends"] },
+  "backend-restarts": { chance: 0.4, needs: ["follows-ends"] },
   "clock-skew": { chance: 0.25 },
   "allocator-kills": { chance: 0.15 },
   "leader-changes": { chance: 0.2 },

@@ -1,7 +1,7 @@
 /** Each known failure has a history with its cause, and near misses that break the same rule without it. Times are seconds. */
 import { describe, expect, test } from "vitest";
-import type { History } from "../judge/history.ts";
 import { judge } from "../judge/judge.ts";
+import { timedHistory } from "../judge/timed-history.ts";
 import { KNOWN_FAILURES, knownFailureOf } from "./known-failures.ts";
 
 const match = "duel";
@@ -302,21 +302,14 @@ const EXAMPLES: Record<string, Example> = {
   },
 };
 
-function historyOf(entries: unknown[]): History {
-  const request = { type: "requested", match, kind: "private", values, seats, holdMs: 20_000, at: 0 };
-  const inMs = (entry: object) =>
-    Object.entries(entry).map(([key, value]) => [key, ["at", "since", "until"].includes(key) ? 1000 * value : value]);
-  return [request, ...(entries.flat(3).filter(Boolean) as object[])]
-    .map((entry) => Object.fromEntries(inMs(entry)))
-    .sort((a, b) => a.at - b.at);
-}
+const request = { type: "requested", match, kind: "private", values, seats, holdMs: 20_000, at: 0 };
 
 describe.for(KNOWN_FAILURES.map((each) => [each.name, each] as const))("%s", ([name, { rules, features }]) => {
   const { history: entriesOf, misses } = EXAMPLES[name] ?? { history: () => [], misses: [] };
 
   /** What the violations of its rules are taken for. An empty set means that the history breaks none. */
   function verdicts(change: object) {
-    const history = historyOf(entriesOf({ ...change }));
+    const history = timedHistory([request, ...entriesOf({ ...change })]);
     const violations = judge(history).filter(({ rule }) => rules.includes(rule));
     return new Set(violations.map((violation) => knownFailureOf(violation, history, features) ?? "new"));
   }

@@ -98,7 +98,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     name: "a match is Completed if the controller sees its Shutdown() before its Pod's deletion",
-    rules: ["an evicted match is not reported as completed"],
+    rules: ["an evicted match is not reported as completed", "an outcome is true or Unknown"],
     features: ["evictions"],
     shows: ({ ofServer }) => {
       const [deletion] = select(ofServer, "fault", { fault: "eviction" });

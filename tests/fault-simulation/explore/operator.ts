@@ -11,6 +11,7 @@ import { fleetOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
 import { patchFleet } from "../fleets.ts";
+import { SEATS } from "../judge/facts.ts";
 import type { Observation } from "../judge/history.ts";
 import { INITIAL_SCORE } from "../records.ts";
 import { stateOf } from "../server-oracle.ts";
@@ -47,7 +48,7 @@ function serverOf(context: Context): GameServerSpec {
     ...(has("reuse") && { reuse: { maxMatches: context.dice("maxMatches").pick([3, 100]) } }),
     ...(has("launch") && { launch: { when: "Allocated", parameters, ...(has("no-sdk") && { readyOnPort: "play" }) } }),
     lists: {
-      ...(has("seats") && { players: { capacity: 6n, values: [] } }),
+      ...(has("seats") && { players: { capacity: BigInt(SEATS), values: [] } }),
       ...(has("counters") && { teams: { capacity: 100n, values: [] } }),
     },
     ...(has("counters") && {

@@ -20,11 +20,14 @@ export function startRaces(context: Context, backends: Backends): void {
   };
   if (has("rushes")) context.during("rushes", 30_000, rush);
   context.onEntry((entry) => {
+    // A server that nobody writes to shows whether allocators notice that its build was rejected.
+    if (entry.type === "operated" && entry.allowed === "2" && has("undo")) send(0, { kind: "private", isTrial: true });
     // Several parties open one world while writes are slow.
     if (entry.type === "fault" && entry.fault === "slow-writes" && has("worlds"))
       for (const delayMs of [0, 50, 100]) send(delayMs, { kind: "world", world: `new-${Math.round(entry.at)}` });
     if (entry.type === "operated" && entry.rejected)
-      timeline.after(1600, () => home.supervise("a preview", backends.preview(`${entry.region}`)));
+      for (const delayMs of [1600, 6000, 12_000, 18_000])
+        timeline.after(delayMs, () => home.supervise("a preview", backends.preview(`${entry.region}`)));
   });
   if (has("self-allocation"))
     context.during("self-allocation", 6000, () => {

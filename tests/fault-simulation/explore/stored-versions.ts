@@ -33,6 +33,7 @@ export function recordVersions({ record }: Context, region: string): Workload["o
       build: stored && versionOf(stored),
       request,
       allocation,
+      uid: stored?.metadata.annotations?.["stadion.dev/match-id"],
       seats: stored?.status?.lists?.players?.values ?? [],
       values: valuesOf(stored),
     };

@@ -7,6 +7,9 @@ type Called = EntryOf<"called">;
 
 const takesServer = ({ call }: Called): boolean => call === "allocate" || call === "replace";
 
+const isJoinByName = ({ party }: Called, facts: Facts): boolean =>
+  ["id", "world"].includes(facts.request(party)?.host?.by ?? "");
+
 /** Whether a fault may have kept the call from the allocators of a region, or them from their API server. */
 export const isHindered = ({ via, since, at }: Called, region: string | undefined, facts: Facts): boolean =>
   [region, via ?? region].some((each) => facts.isImpaired(["network", "allocator"], { region: each }, since, at));
@@ -21,7 +24,8 @@ export function mayHaveMissed(entry: Called, server: string, facts: Facts): bool
 function wrongServer(entry: Called, facts: Facts): Finding {
   const { call, match, server, since, at, result } = entry;
   const playing = facts.playing(match, since, at);
-  if (!["repeat", "rejoin", "get"].includes(call) || !playing || !server || result === "Ended") return undefined;
+  const isLookup = ["repeat", "rejoin", "get"].includes(call) || isJoinByName(entry, facts);
+  if (!isLookup || !playing || !server || result === "Ended") return undefined;
   const [wrong, region] = [server !== playing.server, facts.regionOf(playing.server)];
   // A repeat that cannot reach its match's cluster looks like a new match. Nothing then shows which server has the players.
   const takenAt =
@@ -41,6 +45,8 @@ function deniedMatch(entry: Called, facts: Facts): Finding {
   const { call, match, server, since, at, result, error } = entry;
   const playing = facts.playing(match, since, at);
   if (!playing || (call === "list" && since < playing.at + LAG_MS)) return undefined;
+  // A result can be that of an earlier match on the same server, so the rules about joins judge it.
+  if (call === "join" && !isJoinByName(entry, facts)) return undefined;
   if (call !== "get" && (server ?? playing.server) !== playing.server) return undefined;
   return {
     wrong: ["Ended", "AlreadyEnded", "NotFound", "MatchNotFoundError", "ServerEndedError"].includes(
@@ -96,7 +102,7 @@ function replacedServer(entry: Called, facts: Facts): Finding {
   if (call === "replace") return { wrong: entry.replaces?.includes(server) };
   const reports = select(facts.ofMatch(match), "called", { call: "replace" });
   const report = reports.findLast((each) => each.server && each.at < since - LAG_MS);
-  if (call !== "get" || !report || !facts.request(match)?.hasId) return undefined;
+  if ((call !== "get" && call !== "join") || entry.error || !report || !facts.request(match)?.hasId) return undefined;
   return {
     wrong: result !== "Ended" && report.replaces?.includes(server),
     excused:
@@ -133,7 +139,7 @@ function notLoaded({ server, since, at, result }: Called, facts: Facts): Finding
 function overlookedServer(entry: Called, facts: Facts): Finding {
   const { call, match, region, reason, since, at } = entry;
   const request = facts.request(match);
-  if (call === "rejoin" || !request || request.kind === "world") return undefined;
+  if (call === "rejoin" || !request || request.kind === "world" || request.isTrial) return undefined;
   if (!takesServer(entry) && (call !== "repeat" || facts.playing(match, since, at))) return undefined;
   const tried = select(facts.ofMatch(match), "called").map(({ server }) => server);
   const ready = facts.servers.filter(
@@ -158,7 +164,7 @@ function leakyRefusal(entry: Called, facts: Facts): Finding {
   const { match, error = "", since, at } = entry;
   if (!takesServer(entry) || !["NoServerError", "OverloadedError", "UnavailableError"].includes(error))
     return undefined;
-  const others = select(facts.ofMatch(match), "called").filter((each) => each !== entry);
+  const others = select(facts.ofMatch(match), "called").filter((each) => each !== entry && each.call !== "join");
   return {
     wrong: takenBy(entry, facts).some(
       (taken) =>
@@ -216,8 +222,8 @@ function awaitedBadLoad(entry: Called, facts: Facts): boolean {
 /** A call about a running match depends only on that match's region. Any other may need them all. */
 function failedCall(entry: Called, facts: Facts): Finding {
   const { call, match, error, since, at } = entry;
-  const running = ["get", "confirm", "end"].includes(call)
-    ? facts.playing(match, since, call === "get" ? at : since + 1)
+  const running = ["get", "join", "confirm", "end"].includes(call)
+    ? facts.playing(match, since, call === "get" || call === "join" ? at : since + 1)
     : undefined;
   return {
     wrong: error && !ANSWERS.includes(error),

@@ -1,11 +1,16 @@
 /** Questions about a history that several rules ask. */
 import { between, type Entry, type EntryOf, type History, type Part, select } from "./history.ts";
+import { type HostedMatch, hostedMatches, writesOf } from "./hosted-match.ts";
 
 /** Longer than a watch lags in a healthy cluster. */
 export const LAG_MS = 3000;
 
+/** The capacity of the list `players`. */
+export const SEATS = 6;
+
 /** How long each part may take to recover after a fault. */
 const RECOVERY_MS: Readonly<Record<Part, number>> = {
+  backend: 1000,
   network: 5000,
   allocator: 5000,
   controller: 10_000,
@@ -24,6 +29,10 @@ interface Place {
 export class Facts {
   readonly history: History;
   readonly maxAllocatedMs: number;
+  readonly guests: readonly EntryOf<"requested">[];
+  readonly #requests: readonly EntryOf<"requested">[];
+  readonly #parties = new Map<HostedMatch, readonly string[]>();
+  readonly #hosted = new Map<string | undefined, HostedMatch[]>();
   readonly #byMatch: Map<string | undefined, Entry[]>;
   readonly #byServer: Map<string | undefined, Entry[]>;
   readonly #faults: readonly EntryOf<"fault">[];
@@ -31,6 +40,8 @@ export class Facts {
   constructor(history: History) {
     this.history = history;
     this.maxAllocatedMs = select(history, "operated").find((each) => each.maxAllocatedMs)?.maxAllocatedMs ?? Infinity;
+    this.#requests = select(history, "requested");
+    this.guests = select(this.#requests, "requested", { kind: "guests" });
     this.#byMatch = Map.groupBy(history, ({ match }) => match);
     this.#byServer = Map.groupBy(history, ({ server }) => server);
     this.#faults = select(history, "fault", { server: undefined });
@@ -62,6 +73,30 @@ export class Facts {
     return select(this.ofServer(server, until), "stored");
   }
 
+  /** The server's matches, in their order. */
+  hosted(server: string | undefined): readonly HostedMatch[] {
+    return this.#hosted.getOrInsertComputed(server, () =>
+      hostedMatches(this.versions(server), (at) => this.hasLostData(server, at, at)),
+    );
+  }
+
+  /** The parties that allocations have put in the match, in their order. Guests are not among them. */
+  partiesOf(match: HostedMatch): readonly string[] {
+    return this.#parties.getOrInsertComputed(match, () => [
+      ...new Set(writesOf(match).flatMap(({ old, next }) => this.#partiesIn(old, next))),
+    ]);
+  }
+
+  #partiesIn(old: EntryOf<"stored"> | undefined, next: EntryOf<"stored">): string[] {
+    const isNew = next.request !== old?.request || (next.by === "allocator" && old?.state !== "Allocated");
+    // A merged write names only its last request, but has the seats of all.
+    const added = next.seats.filter((seat) => !old?.seats.includes(seat));
+    const seated = this.#requests.filter(
+      ({ kind, seats }) => kind !== "guests" && seats?.every((seat) => added.includes(seat)),
+    );
+    return [...seated.map(({ match }) => match), ...(isNew && next.request ? [next.request] : [])];
+  }
+
   regionOf(server: string | undefined): string | undefined {
     return select(this.ofServer(server), "became")[0]?.region;
   }
@@ -72,7 +107,7 @@ export class Facts {
     return this.#faults.filter(
       ({ at, until = at, impairs = [], sidecarOf = server, region: where }) =>
         at <= to &&
-        where === (region ?? where) &&
+        (!where || where === (region ?? where)) &&
         sidecarOf === (server ?? sidecarOf) &&
         impairs.some((part) => parts.includes(part) && until + RECOVERY_MS[part] >= from),
     );

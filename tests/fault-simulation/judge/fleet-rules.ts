@@ -77,7 +77,10 @@ function rejectedBuild({ call, match, server, since, at }: EntryOf<"called">, fa
       states.some((state) => facts.wasAvailable(other, since, other === server ? since : at, state)),
   );
   if (!hasChoice) return undefined;
-  return { wrong: isRejected(server), excused: facts.isImpaired(["allocator", "controller"], { region }, undo.at, at) };
+  return {
+    wrong: isRejected(server),
+    excused: facts.isImpaired(["allocator", "controller"], { region }, since - LAG_MS / 2, at),
+  };
 }
 
 const goesUnserved: Check = (facts) => {

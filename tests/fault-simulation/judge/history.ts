@@ -5,8 +5,10 @@ export type Settings = Readonly<Record<string, string>>;
 interface Requested {
   readonly type: "requested";
   readonly match: string;
-  /** A private match has its game to itself, apart from backfills. */
-  readonly kind: "private" | "backfill" | "world";
+  /** A private match has its game to itself, apart from backfills and guests. */
+  readonly kind: "private" | "backfill" | "world" | "guests";
+  /** For guests: the party whose match they want, and how their backend names it. `uid` is that of the result. */
+  readonly host?: { readonly match: string; readonly by: "result" | "id" | "world"; readonly uid?: string | undefined };
   readonly world?: string | undefined;
   /** The launch parameters that the party expects, with their defaults. */
   readonly settings?: Settings | undefined;
@@ -20,14 +22,19 @@ interface Requested {
   readonly values?: Settings | undefined;
   /** The request carries the annotations of an earlier response. */
   readonly echoes?: boolean;
+  /** It accepts only the new build, and its players do not come. */
+  readonly isTrial?: boolean | undefined;
 }
 
 /** A backend's call has returned. */
 interface Called {
   readonly type: "called";
-  /** `preview` is a dry run that accepts any Ready or Allocated server. */
-  readonly call: "preview" | "allocate" | "repeat" | "replace" | "rejoin" | "get" | "list" | "confirm" | "end";
+  /** `preview` is a dry run that accepts any Ready or Allocated server. `rejoin` has a selector, and `join` is `joinMatch`. */
+  readonly call: "preview" | "allocate" | "repeat" | "replace" | "rejoin" | "join" | "get" | "list" | "confirm" | "end";
   readonly match: string;
+  /** For `join`: the guests, and the match UID in the response. */
+  readonly party?: string | undefined;
+  readonly uid?: string | undefined;
   readonly backend: string;
   readonly since: number;
   /** The call is limited to this region. */
@@ -38,7 +45,7 @@ interface Called {
   readonly isRerouted?: boolean;
   /** The servers that the call reports as lost. */
   readonly replaces?: readonly string[] | undefined;
-  /** The server that the response names. For `list`, `confirm` and `end`, the one that the backend asks about. */
+  /** The server that the response names. For `list`, `confirm`, `end` and a refused `join`, the one that the backend asks about. */
   readonly server?: string | undefined;
   /** The state from `get`, the result of `end`, or `Loaded` if an allocation says that its game has loaded. */
   readonly result?: string | undefined;
@@ -47,6 +54,30 @@ interface Called {
   /** The reason of the error, or of the match's end. */
   readonly reason?: string | undefined;
   readonly message?: string | undefined;
+}
+
+/** A backend has stored a result, and names it to `endedMatches` until it is told of its end. */
+interface Followed {
+  readonly type: "followed";
+  readonly match: string;
+  readonly server: string;
+  readonly uid: string;
+  /** The region of the result's endpoint. */
+  readonly via: string;
+  /** The longest that the watch and the network delay its end without a fault. */
+  readonly transitMs: number;
+  /** That endpoint lacks the permission to read in the server's region. */
+  readonly isUnreadable?: boolean;
+}
+
+/** `endedMatches` has reported an end. `match` is the party of the stored result with that UID and ID. */
+interface Told {
+  readonly type: "told";
+  readonly match?: string | undefined;
+  readonly server: string;
+  readonly uid: string;
+  readonly outcome: string;
+  readonly reason?: string;
 }
 
 interface OfParty {
@@ -132,6 +163,8 @@ interface Stored {
   readonly request?: string | undefined;
   /** Changes with each allocation and join. */
   readonly allocation?: string | undefined;
+  /** The match UID, which only links a caller's result to these versions. */
+  readonly uid?: string | undefined;
   readonly seats: readonly string[];
   /** The labels, annotations, counters and lists that differ from the template. A counter has the difference. */
   readonly values: Settings;
@@ -146,8 +179,11 @@ interface Became {
   readonly match?: string | undefined;
 }
 
-/** `network` is the way to a region's allocators. The others are programs, with their access to the API server. */
-export type Part = "network" | "allocator" | "controller" | "sidecar";
+/**
+ * `backend` is the one that follows its matches, and `network` is the way to a region's allocators. The others are programs,
+ * with their access to the API server.
+ */
+export type Part = "backend" | "network" | "allocator" | "controller" | "sidecar";
 
 /** Without a server, it impairs parts of a region. With one, that server's game is lost through no fault of Stadion. */
 interface Fault {
@@ -162,6 +198,8 @@ interface Fault {
   readonly sidecarOf?: string;
   /** Stored objects were rolled back. */
   readonly losesData?: boolean;
+  /** An allocator may have restarted or listed again. */
+  readonly forgetsEnds?: boolean;
 }
 
 /** The operator has changed something for which idle servers may be replaced. */
@@ -211,6 +249,8 @@ interface Settled {
 export type Observation =
   | Requested
   | Called
+  | Followed
+  | Told
   | Joined
   | Left
   | Stranded

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
+import type { END_RULES } from "./end-rules.ts";
 import type { History, Observation } from "./history.ts";
+import type { JOIN_RULES } from "./join-rules.ts";
 import { judge, type Rule, storyOf } from "./judge.ts";
 
 const [match, server, game] = ["duel", "a", "1"];
@@ -55,8 +57,11 @@ const historyOf = (observations: readonly Observation[]): History =>
 
 const broken = (...observations: Observation[]): Rule[] => judge(historyOf(observations)).map(({ rule }) => rule);
 
-/** Each follows `PLAYING`. An excuse comes just before the last entry. */
-const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Observation[] }> = {
+/** Each follows `PLAYING`. An excuse comes just before the last entry. Ends and joins have tests of their own. */
+const CASES: Record<
+  Exclude<Rule, keyof typeof END_RULES | keyof typeof JOIN_RULES>,
+  { readonly wrong: Observation[]; readonly excuses?: Observation[] }
+> = {
   "no match is cut short": { wrong: [outage, cut], excuses: [crash, { ...called, call: "end" }] },
   "players reach the game that they were given": {
     wrong: [{ type: "stranded", match, server, since: 0 }],

@@ -1,14 +1,16 @@
 /** Decides whether Stadion kept its promises in a history. A rule is silent if the history has none of the entries that it reads. */
 import { describeEntry } from "#check/judge.ts";
 import { CALL_RULES } from "./call-rules.ts";
+import { END_RULES } from "./end-rules.ts";
 import { Facts } from "./facts.ts";
 import { FLEET_RULES } from "./fleet-rules.ts";
 import type { Entry, History } from "./history.ts";
+import { JOIN_RULES } from "./join-rules.ts";
 import { MATCH_RULES } from "./match-rules.ts";
 import type { Case } from "./rule.ts";
 import { SERVER_RULES } from "./server-rules.ts";
 
-const RULES = { ...MATCH_RULES, ...CALL_RULES, ...SERVER_RULES, ...FLEET_RULES };
+const RULES = { ...MATCH_RULES, ...CALL_RULES, ...JOIN_RULES, ...END_RULES, ...SERVER_RULES, ...FLEET_RULES };
 
 export type Rule = keyof typeof RULES;
 

@@ -54,7 +54,9 @@ function stranded(entry: EntryOf<"joined" | "stranded">, facts: Facts): Finding 
   const hasQuit = select(between(facts.ofServer(server), since - LAG_MS, at), "quit").length > 0;
   const isGuest = facts.request(match)?.kind !== "private";
   // A response that comes late can find its claim or its seats expired.
-  const given = select(facts.ofServer(server, at), "called", { match }).find((call) => call.since >= since);
+  const given = select(facts.ofServer(server, at), "called").findLast(
+    (call) => (call.party ?? call.match) === match && call.since >= since && /allocate|replace|join/.test(call.call),
+  );
   const isLate = given && given.at - since > LAG_MS && facts.isImpaired(["network", "allocator"], {}, since, given.at);
   return {
     wrong: type === "stranded",
@@ -70,6 +72,7 @@ function stranded(entry: EntryOf<"joined" | "stranded">, facts: Facts): Finding 
 function sharedGame({ server, game, match, at }: EntryOf<"joined">, facts: Facts): Finding {
   const ownerOf = (name: string): string | undefined => {
     const request = facts.request(name);
+    if (request?.host) return ownerOf(request.host.match);
     return request?.kind === "backfill" ? undefined : (request?.world ?? name);
   };
   const owner = ownerOf(match);

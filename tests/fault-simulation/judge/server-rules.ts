@@ -116,7 +116,8 @@ function erasedValues({ old, next, streak: [taken] }: Write, facts: Facts): Find
 function seatsInUse({ old, next, streak }: Write, facts: Facts): string[] {
   return old.seats.filter((seat) => {
     const held = streak[streak.findLastIndex(({ seats }) => !seats.includes(seat)) + 1] ?? old;
-    const { seats, holdMs = 0 } = facts.request(held.request) ?? {};
+    const parties = [facts.request(held.request), ...facts.guests];
+    const { seats, holdMs = 0 } = parties.find((party) => party?.seats?.includes(seat)) ?? {};
     const calls = askedIn(next.server, held.at, next.at, facts).filter(({ key }) => key === seat);
     if (!seats?.includes(seat) || calls.some(({ call }) => call === "LeaveSeat")) return false;
     const expiry = held.at + holdMs;
@@ -178,8 +179,16 @@ function isShown({ call, key = "", value }: EntryOf<"asked">, { seats, values }:
   return call === "Set" ? values[key] === value : seats.includes(key) === (call === "TakeSeat");
 }
 
-/** A repeat or a retry of a request can hold its seats again, for the players' return. */
+/** A repeat or a retry of a request, or a join, can hold its seats again for the players' return. */
 const mayBeHeldAgain = ({ server, key = "", since }: EntryOf<"asked">, facts: Facts): boolean =>
+  facts.guests.some(
+    ({ match, host, seats }) =>
+      seats?.includes(key) &&
+      (facts.request(host?.match)?.seats?.includes(key) ||
+        select(facts.ofMatch(host?.match), "called", { party: match }).some(
+          (each, index) => index > 0 || isHindered(each, facts.regionOf(server), facts),
+        )),
+  ) ||
   select(facts.ofServer(server, since), "joined").some(({ match }) => {
     const { seats = [] } = facts.request(match) ?? {};
     return (
