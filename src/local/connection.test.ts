@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from "node:http";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { TransportError } from "#kube/transport/transport.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -129,8 +129,16 @@ test("reports permission denied, not a missing cluster, for a folder that the us
     expect(unusable("/data", cause)).toMatchObject({
       code: "Usage",
       cause,
-      message:
-        "permission denied for /data: only the user who started the cluster can use it; choose another folder with --data-dir",
+      message: expect.stringContaining(
+        "permission denied for /data: only the user who started the cluster can use it. Run the command as that user",
+      ),
     });
   }
+});
+
+test("names the user to run the command as, even if a folder above hides the data folder", { tags: "linux" }, () => {
+  const getuid = vi.spyOn(process, "getuid").mockReturnValue(12345);
+  onTestFinished(() => getuid.mockRestore());
+  const cause = Object.assign(new Error("no"), { code: "EACCES" });
+  expect(unusable("/etc/hidden/data", cause).message).toContain('"sudo -u root"');
 });

@@ -1,5 +1,6 @@
+import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import type { JsonValue } from "#api/meta/json.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
@@ -8,6 +9,7 @@ import { type Transport, TransportError, type TransportRequest } from "#kube/tra
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { socketTarget, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isSocketListening } from "#net/http/socket-probe.ts";
+import { statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { DEFAULT_DATA_DIR, enclosingFolders, shellWord, stadionAt } from "#operations/hints.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -79,12 +81,15 @@ export function connect(dataDir: string, clock: Clock): Connection {
 /** Explains why the socket cannot be used. A permission error does not show whether a cluster is running. */
 export function unusable(folder: string, cause: NodeJS.ErrnoException): StadionError {
   const { code } = cause;
-  if (code === "EACCES" || code === "EPERM")
+  if (code === "EACCES" || code === "EPERM") {
+    const how =
+      process.platform === "win32" ? "" : `, with "sudo -u ${shellWord(ownerOf(folder) ?? "USER")}" before it`;
     return new StadionError(
       "Usage",
-      `permission denied for ${folder}: only the user who started the cluster can use it; choose another folder with --data-dir`,
+      `permission denied for ${folder}: only the user who started the cluster can use it. Run the command as that user${how}. For a cluster of your own, choose another folder with --data-dir`,
       { cause },
     );
+  }
   if (code === "ENOTDIR") return new StadionError("Usage", `${folder} is not a folder`, { cause });
   const above = clusterAbove(folder);
   const advice = above
@@ -95,6 +100,15 @@ export function unusable(folder: string, cause: NodeJS.ErrnoException): StadionE
     `no cluster is running in ${folder}: ${advice}. For Kubernetes, add --context or --kubeconfig`,
     { cause },
   );
+}
+
+/** The name of the other user who owns a folder, or the one above it that hides it. */
+function ownerOf(folder: string): string | undefined {
+  const uid = statOf(folder)?.uid;
+  if (uid === undefined) return dirname(folder) === folder ? undefined : ownerOf(dirname(folder));
+  if (uid === process.getuid?.()) return undefined;
+  const { status, stdout } = spawnSync("id", ["-nu", String(uid)], { encoding: "utf8" });
+  return status === 0 ? stdout.trim() : `#${uid}`;
 }
 
 /**

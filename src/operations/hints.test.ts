@@ -22,3 +22,12 @@ test("hints name the data folder only if a command would otherwise use another",
   expect(stadionAt("data", {})).toBe(`npx stadion --data-dir ${shellWord(resolve("data"))}`);
   expect(stadionAt(".stadion", env)).toBe(`npx stadion --data-dir ${shellWord(resolve(".stadion"))}`);
 });
+
+test("hints keep the sudo that started the command, but not one that started its shell", () => {
+  const script = "/opt/stadion/tools/stadion.mjs";
+  const hint = (SUDO_COMMAND: string, SUDO_USER = "ana") =>
+    stadionAt(".stadion", { SUDO_COMMAND, SUDO_USER, USER: "games" }, script);
+  for (const command of [`${script} status`, "/usr/bin/node tools/stadion.mjs status"])
+    expect(hint(command)).toBe("sudo -u games npx stadion");
+  for (const each of [hint("/bin/bash"), hint(""), hint(script, "games")]) expect(each).toBe("npx stadion");
+});

@@ -1,6 +1,6 @@
 /** Formats suggested commands so that they can be pasted into a shell. */
 import { existsSync } from "node:fs";
-import { delimiter, dirname, join, parse, resolve, sep } from "node:path";
+import { basename, delimiter, dirname, join, parse, resolve, sep } from "node:path";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -40,10 +40,21 @@ function isFoundByNpx(): boolean {
 }
 
 /** The command prefix that selects this data folder from the current working directory and environment. */
-export function stadionAt(dataDir: string, env: Environment = process.env): string {
+export function stadionAt(
+  dataDir: string,
+  env: Environment = process.env,
+  script: string = process.argv[1] ?? "",
+): string {
   const path = resolve(dataDir);
   const isImplied = path === resolve(env.STADION_DATA_DIR || DEFAULT_DATA_DIR);
-  return isImplied ? programName(env) : `${programName(env)} --data-dir ${shellWord(path)}`;
+  const program = sudoPrefix(env, script) + programName(env, script);
+  return isImplied ? program : `${program} --data-dir ${shellWord(path)}`;
+}
+
+/** With a trailing space. Empty unless sudo has started this very command, and not a shell in which the user goes on typing. */
+function sudoPrefix({ SUDO_COMMAND = "", SUDO_USER, USER }: Environment, script: string): string {
+  const isThisCommand = SUDO_COMMAND.split(" ", 2).some((word) => script && basename(word) === basename(script));
+  return isThisCommand && USER && USER !== SUDO_USER ? `sudo -u ${shellWord(USER)} ` : "";
 }
 
 /** With a leading space; empty for the default namespace. */

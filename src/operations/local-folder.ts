@@ -32,7 +32,14 @@ import {
 import { fleetMapping, gameOf, loadImages } from "./images.ts";
 import { SOURCES } from "./manifest-errors/source.ts";
 import { Resources } from "./resources.ts";
-import { asksForCopy, releasedSnapshot, snapshotMapping } from "./snapshots/manifest.ts";
+import {
+  asksForCopy,
+  type CopiedGame,
+  failedSnapshotWarning,
+  releasedSnapshot,
+  snapshotMapping,
+} from "./snapshots/manifest.ts";
+import type { ScanOptions } from "./snapshots/store.ts";
 
 export type FolderMapping = Required<Pick<ImageCommand, "command" | "cwd" | "build">> & Pick<ImageCommand, "snapshot">;
 
@@ -133,10 +140,8 @@ export async function mapLocalFolder(
   if (isCopied) {
     await options.beforeCopy?.();
     const inUse = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
-    const copied = { game, folder: cwd, problem, released: inUse?.snapshot, fleet: before, running };
-    const taken = await snapshotMapping(copied, { ...options, dataDir, manifest: file });
-    const mapping = taken?.mapping ?? (inUse && declaredIn(cwd, inUse));
-    if (mapping) await assign(client, { ...target, mapping, keep: taken?.keep }, options);
+    const copied = { game, folder: cwd, problem, fleet: before, running };
+    await mapCopy(client, target, copied, inUse, { ...options, dataDir, manifest: file });
     return image;
   }
   const own = fleetMapping(images, next);
@@ -157,13 +162,35 @@ export async function mapLocalFolder(
   return image;
 }
 
+interface Target extends Omit<Assignment, "mapping"> {
+  /** False if the API server generates the fleet's name, so that it can have no mapping of its own. */
+  readonly isNamed: boolean;
+}
+
+/** Gives the fleet the mapping `inUse`, or else a snapshot of its folder. */
+async function mapCopy(
+  client: Client,
+  target: Target,
+  copied: Omit<CopiedGame, "released">,
+  inUse: ImageCommand | undefined,
+  options: MapOptions & ScanOptions,
+): Promise<void> {
+  const taken = await snapshotMapping({ ...copied, released: inUse?.snapshot }, options);
+  const mapping = taken?.mapping ?? (inUse && declaredIn(copied.folder, inUse));
+  if (mapping) await assign(client, { ...target, mapping, keep: taken?.keep }, options);
+  const { fleet } = copied;
+  const isRetried = inUse && fleet && (!taken || gameOf(fleet.spec.template).image !== target.image);
+  const failure = isRetried && (await failedSnapshotWarning(client, fleet, target.image));
+  if (failure) options.warned(failure);
+}
+
 const declaredIn = (folder: string, { folder: _, ...mapping }: ImageCommand): ImageCommand =>
   sourceFolder(mapping) === folder ? mapping : { ...mapping, folder };
 
 /** Stores the mapping, and its snapshot with `keep`. Rejects with `StadionError` if its fleet would run another's files. */
 async function assign(
   client: Client,
-  { isNamed, keep, ...assignment }: Assignment & { readonly isNamed: boolean; readonly keep?: () => Promise<void> },
+  { isNamed, keep, ...assignment }: Target & Assignment & { readonly keep?: () => Promise<void> },
   { dryRun, beforeSecondFolder }: MapOptions,
 ): Promise<Assigned> {
   const assigned = await previewMapping(client, assignment);

@@ -15,6 +15,7 @@ import { readAllManifests } from "#operations/manifests.ts";
 import { isResource } from "#operations/resources.ts";
 import { requireCopyingAgent } from "../copied-build.ts";
 import { oneByOne } from "../one-by-one.ts";
+import { idleWorldWarnings } from "../one-world.ts";
 import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";
 import { notAllocated, printAllocation } from "./allocate.ts";
@@ -86,6 +87,7 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
         for (const image of imagesOf(object as unknown as Fleet)) images.add(image);
         (await folderNotes(connection.client, applied)).forEach(noted);
       }
+      idleWorldWarnings(applied, session.commandPrefix).forEach(warned);
       if (mapped) images.delete(mapped);
       // An allocation is a request, not a stored object.
       const isAllocation = isKind(manifest, GAMESERVERALLOCATIONS);

@@ -21,6 +21,7 @@ import {
 import { describeMatches, matchesOf, type RolloutRequest, rolloutState, templateHash } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
+import { undoneWorldWarning } from "../one-world.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 import { type HistoryOptions, printHistory } from "../rollout/history.ts";
 import { followRollout, type StatusOptions } from "../rollout/status.ts";
@@ -75,7 +76,7 @@ export function addRollout(program: Command, session: Session): void {
       });
 
   define<StatusOptions>("status", "wait until the rollout is complete", (client, fleet, options) =>
-    followRollout({ ...session, client, clock: systemClock }, fleet, options),
+    followRollout({ ...session, commandPrefix: session.commandPrefix, client, clock: systemClock }, fleet, options),
   )
     .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; 0 for no limit", durationMs)
     .option("-w, --watch", "keep waiting, which is the default")
@@ -144,6 +145,8 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   if (changed === fleet) return [fleet, `is already at revision ${number}`];
   const risk = undoWarning(fleet, revision);
   if (risk) session.terminal.err(`Warning: ${risk}`);
+  const world = await undoneWorldWarning(client, fleet, session.commandPrefix);
+  if (world) session.terminal.err(`Warning: ${world}`);
   if (startsCanary(fleet, revision))
     session.terminal.err(
       `Revision ${number} goes through the canary steps. To skip them: ${session.commandPrefix} rollout promote ${name}${namespaceFlag(namespace)} --full`,

@@ -6,8 +6,10 @@ import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
+import { namespaceFlag } from "#operations/hints.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
 import {
+  canUndo,
   describeFailedStops,
   describeMatches,
   failingRevisions,
@@ -36,11 +38,11 @@ export interface StatusOptions {
 /** Prints each new state. Structured output is printed once, at the end, whether the rollout succeeded or not. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function followRollout(
-  context: OutageOptions & { readonly client: Reader },
+  context: OutageOptions & { readonly client: Reader; readonly commandPrefix?: string },
   first: Fleet,
   options: StatusOptions,
 ): Promise<undefined> {
-  const { client, terminal, clock, signal } = context;
+  const { client, terminal, clock, signal, commandPrefix = "stadion" } = context;
   const { namespace = "", name = "", uid } = first.metadata;
   const outage = new Outage(context);
   const started = clock.monotonic();
@@ -54,11 +56,12 @@ export async function followRollout(
     if (state.phase !== "Blocked" && !isPending) unblockedAt = now;
     const end = outcomeOf(fleet, options, { waitedMs: now - started, blockedMs: now - unblockedAt });
     const line = describeRollout(fleet, fallbackRevision(fleet) === undefined ? [] : await setsOf(client, fleet));
-    if (line !== printed && (!isPending || printed === "")) {
+    const gist = state.phase === "Blocked" ? line.replace(oneLine(state.message), withoutNumbers) : line;
+    if (gist !== printed && (!isPending || printed === "")) {
       terminal[options.output === "table" ? "out" : "err"](line);
-      printed = line;
+      printed = gist;
     }
-    for (const [key, warning] of isPending ? [] : warningsOf(fleet)) {
+    for (const [key, warning] of isPending ? [] : warningsOf(fleet, commandPrefix)) {
       if (!warned.has(key)) terminal.err(`Warning: ${warning}`);
       warned.add(key);
     }
@@ -89,8 +92,11 @@ async function setsOf(client: Reader, { metadata: { namespace, name } }: Fleet):
   }
 }
 
+/** The message of a blocked rollout quotes the game, whose times and IDs differ at each retry. */
+const withoutNumbers = (message: string): string => message.replace(/[\w-]+/g, (word) => (/\d/.test(word) ? "" : word));
+
 /** Each warning has a key that stays the same while its counts change. */
-function* warningsOf(fleet: Fleet): Generator<readonly [key: string, warning: string]> {
+function* warningsOf(fleet: Fleet, commandPrefix: string): Generator<readonly [key: string, warning: string]> {
   for (const { revision, ...matches } of failingRevisions(fleet))
     yield [
       `matches ${revision}`,
@@ -102,6 +108,12 @@ function* warningsOf(fleet: Fleet): Generator<readonly [key: string, warning: st
     yield [
       "untried",
       `no server runs revision ${rollout.revision} yet, because all are in use. It may still fail to start.`,
+    ];
+  // A rolling update keeps its stable revision, so there is no hurry.
+  if (rollout?.phase === "Blocked" && fleet.spec.strategy?.type === "Recreate" && canUndo(fleet, rollout.gameServerSet))
+    yield [
+      `blocked ${rollout.revision}`,
+      `with Recreate, no other revision takes over. To roll back, run: ${commandPrefix} rollout undo ${fleet.metadata.name}${namespaceFlag(fleet.metadata.namespace ?? "")}`,
     ];
   const stops = describeFailedStops(rollout);
   if (stops) yield [`stops ${rollout?.revision}`, `${stops}. If a script calls Shutdown, it may be hiding crashes.`];

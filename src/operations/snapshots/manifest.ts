@@ -11,6 +11,8 @@ import {
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
+import { gameOf } from "../images.ts";
+import { listRevisions, rollbackWarning } from "../rollout.ts";
 import { usedImages } from "../used-images.ts";
 import { checkRelease } from "./check-release.ts";
 import { pathProblem, variableWarnings } from "./paths.ts";
@@ -47,7 +49,16 @@ export async function releasedSnapshot(
   );
 }
 
-interface CopiedGame {
+/** What to tell someone who applies an image again that keeps its snapshot, if that failed in this fleet. */
+export async function failedSnapshotWarning(client: Client, fleet: Fleet, image: string): Promise<string | undefined> {
+  const last = (await listRevisions(client, fleet)).findLast(({ template }) => gameOf(template).image === image);
+  const failure = last?.outcome && last.outcome !== "Stable" && rollbackWarning(last);
+  return failure
+    ? `image ${image} stands for the same snapshot as before, and ${failure}. Give a fixed build a tag that you have not used`
+    : undefined;
+}
+
+export interface CopiedGame {
   readonly game: Partial<Container>;
   readonly folder: string;
   /** Why the folder has no build that can run. */

@@ -1,5 +1,5 @@
 /**
- * Follows docs/guides/one-world.md. Only its folder and its user are replaced.
+ * Follows docs/guides/one-world.md. Only its folders and its user are replaced. The timer's command runs without systemd.
  * @module-tag slow
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { ROOT, STADION, useCluster } from "#tests/process-harness/cluster.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
 import { run } from "#tests/process-harness/program.ts";
 import { blocksOf } from "#tests/process-harness/tutorial.ts";
 
@@ -24,9 +25,11 @@ async function follow(block = ""): Promise<string> {
 }
 
 test.runIf(process.platform === "linux")(
-  "two players share a world, which keeps its port and its save in a release",
+  "two players share a world, which keeps its port and its save in a release, a crash and an undo",
+  { timeout: 300_000 },
   async () => {
-    const [start, allocate, release] = blocksOf(readFileSync(join(ROOT, "docs/guides/one-world.md"), "utf8"), "sh");
+    const guide = readFileSync(join(ROOT, "docs/guides/one-world.md"), "utf8");
+    const [start, allocate, timer = "", release, undo] = blocksOf(guide, "sh");
     const build = join(folder, "build");
     mkdirSync(build, { recursive: true });
     copyFileSync(join(import.meta.dirname, "world-game.mjs"), join(build, "game.mjs"));
@@ -46,5 +49,21 @@ test.runIf(process.platform === "linux")(
     writeFileSync(join(build, "version"), "2");
     expect(await follow(release)).toContain("8211");
     expect(await enter("eva")).toBe("build 2: ana ben eva");
+
+    const [crashed] = await cluster.gameServers("my-game");
+    const game = cluster.processes().find(({ command }) => command[1] === "game.mjs");
+    process.kill(Number(game?.pid), "SIGKILL");
+    await eventually(async () =>
+      expect((await cluster.servers("my-game", 1))[0]?.metadata.name).not.toBe(crashed?.metadata.name),
+    );
+    const preview = () => follow("sed s/my-game:2/my-game:9/ fleet.yaml | stadion apply --dry-run -f - 2>&1");
+    await eventually(async () => expect(await preview()).toContain("this release stops it at once"));
+    for (let tick = 0; tick < 2; tick++) await follow(`stadion ${/^ExecStart=.* (allocate .*)/m.exec(timer)?.[1]}`);
+    await eventually(async () => expect(await preview()).not.toContain("Warning"));
+
+    expect(await enter("ida")).toBe("build 2: ana ben ida");
+    const advice = /run: .* (delete gameserver .*)/.exec(await follow(`exec 2>&1\n${undo}`))?.[1];
+    await follow(`stadion ${advice}\n${allocate}`);
+    expect(await enter("joe")).toBe("build 1: ana ben ida joe");
   },
 );
