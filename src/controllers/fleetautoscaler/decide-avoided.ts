@@ -2,6 +2,7 @@
 import type { AggregatedStatus } from "#api/agones/common.ts";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { counterLimit, listLimit } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
@@ -149,10 +150,10 @@ function withoutFreeSlots(total: AggregatedStatus, fill: Fill, { status }: GameS
 export function fillOf(kind: CapacityKind, from: Slots | undefined, key: string): Fill | undefined {
   if (kind === "counter") {
     const counter = entryOf(from?.counters, key);
-    return counter && { count: counter.count ?? 0n, capacity: counter.capacity ?? 0n };
+    return counter && { count: counter.count ?? 0n, capacity: counterLimit(counter) };
   }
   const list = entryOf(from?.lists, key);
-  return list && { count: BigInt(list.values?.length ?? 0), capacity: list.capacity ?? 0n };
+  return list && { count: BigInt(list.values?.length ?? 0), capacity: listLimit(list) };
 }
 
 export function entryOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {

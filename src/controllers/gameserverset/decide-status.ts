@@ -1,7 +1,7 @@
 import type { AggregatedPlayerStatus, AggregatedStatus } from "#api/agones/common.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSet, GameServerSetStatus } from "#api/agones/fleet/fleet.ts";
-import { addAggregates, saturatingAdd } from "#api/agones/gameserver/counters-and-lists.ts";
+import { addAggregates, counterLimit, listLimit, saturatingAdd } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 
@@ -55,9 +55,9 @@ function counts(set: GameServerSet, living: readonly GameServer[]): Pick<GameSer
   for (const { status } of living) {
     const isAllocated = status?.state === "Allocated";
     for (const [name, counter] of Object.entries(status?.counters ?? {}))
-      addTo(counters, name, counter.count ?? 0n, counter.capacity ?? 0n, isAllocated);
+      addTo(counters, name, counter.count ?? 0n, counterLimit(counter), isAllocated);
     for (const [name, list] of Object.entries(status?.lists ?? {}))
-      addTo(lists, name, BigInt(list.values?.length ?? 0), list.capacity ?? 0n, isAllocated);
+      addTo(lists, name, BigInt(list.values?.length ?? 0), listLimit(list), isAllocated);
   }
   return {
     ...(counters.size > 0 && { counters: Object.fromEntries(counters) }),
