@@ -159,7 +159,7 @@ export class AcrossClusters implements Handlers {
   }
 
   /**
-   * Ends the match wherever it runs. Once it is over, or its server has refused, a cluster's outage counts only if that
+   * Ends the match wherever it runs. Once it is over, or its server has refused, a cluster's failure counts only if that
    * cluster is known to run it.
    */
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
@@ -176,8 +176,10 @@ export class AcrossClusters implements Handlers {
       const others = isById(request) ? await this.#withoutOutages(errors, narrowed, call) : [];
       throw (others.find(isOutage) ?? shared).error;
     }
-    const unsure = response && isOver(response) ? await this.#withoutOutages(errors, narrowed, call) : errors;
-    const failure = await this.#blockingFailure(unsure, narrowed, call);
+    const failure =
+      response && isOver(response)
+        ? await this.#blockingFailure(await this.#withoutOutages(errors, narrowed, call), narrowed, call, "Over")
+        : await this.#blockingFailure(errors, narrowed, call);
     if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
     if (errors[0] || !values[0]) throw (failure ?? errors[0])?.error;
     return values[0].value;
@@ -272,21 +274,23 @@ export class AcrossClusters implements Handlers {
    * Picks the failure that must fail the call: that of a cluster which may have the match. A cluster that refused
    * permission is asked whether it has it, which needs none.
    *
-   * With `found`, the generation of a running server, such a cluster counts only if it has a higher one.
+   * With `found`, the generation of a running server, such a cluster counts only if it has a higher one. Once the match is
+   * `Over`, it counts only if it says that it runs the match.
    */
   async #blockingFailure(
     errors: readonly Failed[],
     request: MatchRequest,
     call: MatchCall,
-    found?: number,
+    found?: number | "Over",
   ): Promise<Failed | undefined> {
     const failure = errors.find(({ error }) => reasonOf(error) !== "BAD_POLICY");
     const refusing = errors.filter(({ error }) => !(error instanceof Unsupported));
     if (failure || refusing.length === 0 || !isById(request)) return failure;
     const places = refusing.map(({ place }) => place);
-    const { values } = await this.#ask(places, "resolveMatch", request, call, () => false, found !== undefined);
+    const { values } = await this.#ask(places, "resolveMatch", request, call, () => false, typeof found === "number");
     return refusing.find(({ place }) => {
       const reply = values.find((each) => each.place === place)?.value;
+      if (found === "Over") return reply?.state === "Running";
       return found === undefined ? reply?.state !== "Ended" : (reply?.generation ?? 0) > found;
     });
   }

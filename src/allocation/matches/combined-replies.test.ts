@@ -417,6 +417,7 @@ describe("endMatch", () => {
     ["has only a frozen cache", { ...runs("b"), endMatch: DOWN, lookups: "cache" }, { unreachable: ["eu", "us"] }],
     ["refuses permission and runs the match", { ...runs("b"), endMatch: FORBIDDEN }, fails("BAD_POLICY")],
     ["refuses permission and has no server", { endMatch: FORBIDDEN }, { unreachable: ["eu"] }],
+    ["refuses permission and is paused", { endMatch: FORBIDDEN, resolveMatch: DOWN }, { result: "Ended" }],
     ["runs Agones", { all: AGONES }, { unreachable: ["eu"] }],
     ["shares the match's server", { endMatch: SHARED }, fails("SERVER_SHARED")],
   ] as const)("ends the match here, while another cluster %s", async (_, us, result) => {
