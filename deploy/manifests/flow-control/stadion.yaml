@@ -174,7 +174,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
-  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, list]}
+  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, get, list]}
   - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [get]}
 ---
@@ -198,6 +198,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, patch]}
+  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [get]}
 ---
 # Source: stadion/templates/certificates-job.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { MAX_MATCH_ID_LENGTH } from "#api/allocation/limits.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
-import { isForbidden } from "#api/meta/status.ts";
+import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import {
   type CheckMatchesRequest,
@@ -120,8 +120,8 @@ export class LocalEnds {
 
   async #recorded(query: Query, reads: FreshReads, { signal }: MatchCall): Promise<EndedMatch | undefined> {
     const record = await reads.record(query, signal).catch((error: unknown) => {
-      // The roles of Agones and of earlier releases may not read records.
-      if (!isForbidden(error)) throw error;
+      // The roles of Agones and of earlier releases may not read records, and their CRD may be missing.
+      if (!isForbidden(error) && !isNotFound(error)) throw error;
     });
     return record ? endInRecord(record.spec, query) : undefined;
   }

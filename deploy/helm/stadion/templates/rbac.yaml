@@ -30,7 +30,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
-  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, list]}
+  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, get, list]}
   - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
   {{- if eq $agones.cloudProduct "auto" }}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [get]}
@@ -67,6 +67,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, patch]}
+  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [get]}
   {{- if include "stadion.tokens" (list . "enabled") }}
   - {apiGroups: [stadion.dev], resources: [allocatortokens], verbs: [list, watch]}
   {{- end }}
