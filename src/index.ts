@@ -9,7 +9,18 @@
  * await cluster.stop();
  */
 
-export type { EndMatchResult, JoinOptions, ListMatchesOptions, Match, MatchOptions } from "./library/match-types.ts";
+export type {
+  EndedMatch,
+  EndedMatchesOptions,
+  EndMatchResult,
+  JoinOptions,
+  ListMatchesOptions,
+  Match,
+  MatchOptions,
+  MatchOutcome,
+  OpenMatch,
+  OpenMatches,
+} from "./library/match-types.ts";
 export type {
   ApiObject,
   Condition,

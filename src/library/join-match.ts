@@ -25,7 +25,7 @@ export function joinMatch(
   );
 }
 
-/** A result does not say which namespace it is from, so its caller can add that. */
+/** A `Match` does not say which namespace it is from, so its caller can add that. */
 function nameOfResult(
   result: Partial<Omit<Match & MatchOptions, "state"> & Pick<Allocation, "metadata">>,
 ): MatchOptions {

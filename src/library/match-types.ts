@@ -67,6 +67,35 @@ export interface Match {
   /** Such as `Completed`, `MatchEnded`, `ClaimTimeout` or `Unhealthy`. */
   readonly endReason: string;
   readonly endedBy: string;
+  /** A finer reason, such as `Crashed`. Equal to `endReason` if there is none. */
+  readonly endCause: string;
+  /** Empty until the match has ended and its outcome is final. */
+  readonly outcome: MatchOutcome | "";
+}
+
+export type MatchOutcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | "Unknown";
+
+/** A result of `allocate()` with a match ID, a key or a world, or anything else that has `gameServerName` and `matchUid`. */
+export interface OpenMatch extends Pick<MatchOptions, "namespace" | "region" | "matchId" | "matchUid"> {
+  readonly gameServerName: string;
+  readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
+}
+
+/** Returns the matches that the backend believes to be running. It is called twice a second. */
+export type OpenMatches = () => Iterable<OpenMatch> | PromiseLike<Iterable<OpenMatch>>;
+
+export interface EndedMatchesOptions {
+  /** Makes the loop throw the signal's reason. */
+  readonly signal?: AbortSignal;
+  /** Called in each round for whatever could not be checked. Those matches stay open. */
+  readonly onError?: (error: Error, about: MatchOptions) => void;
+}
+
+/** The end of one result, with that result's names. */
+export interface EndedMatch extends Match {
+  readonly state: "Ended";
+  readonly outcome: MatchOutcome;
+  readonly namespace: string;
 }
 
 export interface EndMatchResult {

@@ -181,7 +181,7 @@ export async function allocate(
     throw isEmptyElsewhere(error) ? notAllocated("UnAllocated", errorInfoIn(error), clusterLinesOf(error)) : error;
   });
   const { status } = response as { readonly status: JsonObject };
-  if (status.state === "Allocated") return { ports: [], ...status };
+  if (status.state === "Allocated") return { ports: [], namespace, ...status };
   throw notAllocated(status.state, status.errorInfo as ErrorInfo | undefined, [
     ...((status.clusters ?? []) as readonly ClusterExplanation[]).map(describeCluster),
     ...explanationLines((status.explanation ?? []) as readonly SelectorExplanation[]),
@@ -193,6 +193,8 @@ export function callMatches(
   { call, options, pageToken }: Params,
   signal: AbortSignal,
 ): Promise<JsonObject> {
+  // `endedMatches` builds this request itself.
+  if (call === "checkMatches") return sendMatchCall(transport, call, options as JsonObject, signal);
   const scope = { namespace: NAME, fleet: NAME, region: NAME };
   const request =
     call === "listMatches"

@@ -8,6 +8,7 @@ import { StadionError } from "#operations/errors.ts";
 import { findNode } from "#runtime/pinned-node.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { messageOf } from "../runtime/describe-error.ts";
+import { endedMatches } from "./ended-matches.ts";
 import type { EndMatchResult, Match } from "./match-types.ts";
 import { decode, encode, type HostRequest, type HostResponse } from "./protocol.ts";
 import { removeDataFolder } from "./remove-data-folder.ts";
@@ -43,6 +44,7 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
       getMatch: (options) => host.call("callMatches", { call: "getMatch", options }),
       joinMatch: (match, options) => host.call("joinMatch", { match, options }),
       listMatches: (options = {}) => listMatches(host, options),
+      endedMatches: (open, options) => endedMatches(host, open, options),
       // The responses have more fields, which only clients of several clusters need.
       confirm: async (options) => {
         const { gameServerName } = await host.call<{ gameServerName: string }>("callMatches", {
@@ -127,6 +129,10 @@ class HostProcess {
       for (const settle of this.#pending.values())
         settle({ error: { code: "NotRunning", message: `the cluster has stopped (${reason})` } });
     });
+  }
+
+  get isRunning(): boolean {
+    return this.#child.connected;
   }
 
   async call<T>(method: HostRequest["method"], params: HostRequest["params"]): Promise<T> {

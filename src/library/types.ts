@@ -1,6 +1,15 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Public types. They import only each other, so that the package's declarations need no other package. */
-import type { EndMatchResult, JoinOptions, ListMatchesOptions, Match, MatchOptions } from "./match-types.ts";
+import type {
+  EndedMatch,
+  EndedMatchesOptions,
+  EndMatchResult,
+  JoinOptions,
+  ListMatchesOptions,
+  Match,
+  MatchOptions,
+  OpenMatches,
+} from "./match-types.ts";
 import type { ObjectOf } from "./object-types.ts";
 
 export interface StartOptions {
@@ -73,6 +82,8 @@ export interface AllocateOptions {
 /** The status of a successful GameServerAllocation. An integer is a `bigint` only if a `number` cannot hold it exactly. */
 export interface Allocation {
   readonly state: "Allocated";
+  /** The namespace of the request. */
+  readonly namespace?: string;
   readonly gameServerName: string;
   readonly address: string;
   readonly ports: readonly { readonly name?: string; readonly port: number }[];
@@ -151,6 +162,8 @@ export interface LocalCluster extends ClusterEndpoints, AsyncDisposable {
    * `MATCH_FULL`, `MATCH_UNAVAILABLE`, `SERVER_ENDED` or `MATCH_NOT_FOUND`.
    */
   joinMatch(match: MatchOptions | Match | Allocation, options: JoinOptions): Promise<Match>;
+  /** Gives the end of each open match, twice a second until `open` no longer returns it. The loop ends when the cluster stops. */
+  endedMatches(open: OpenMatches, options?: EndedMatchesOptions): AsyncIterable<EndedMatch>;
   /** Stops a match's claim timeout. Rejects with the reason `SERVER_ENDED` or `MATCH_NOT_FOUND` if it is too late. */
   confirm(options: MatchOptions): Promise<{ readonly gameServerName: string }>;
   /** Shuts a match's server down. Rejects with the reason `SERVER_SHARED` if it hosts other matches too. */

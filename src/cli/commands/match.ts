@@ -4,8 +4,19 @@ import type { JsonObject } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
+import { systemClock as clock } from "#runtime/clock.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { checkHold, holdOption, type SeatFlags, seatListOption, seatOption } from "../allocation-seats.ts";
-import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, wholeNumber, withoutKind } from "../arguments.ts";
+import {
+  durationMs,
+  FLEET_KINDS,
+  GAME_SERVER_KINDS,
+  notEmpty,
+  readableBy,
+  wholeNumber,
+  withoutKind,
+} from "../arguments.ts";
+import { waitForEnd } from "../match/wait-for-end.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
@@ -22,6 +33,10 @@ interface NameOptions extends Scope {
   readonly uid?: string;
 }
 
+interface WaitOptions extends NameOptions {
+  readonly timeout?: number;
+}
+
 interface ListOptions extends Scope {
   readonly selector?: Labels;
   readonly freeSeats?: number;
@@ -34,15 +49,19 @@ type Match = Readonly<
     "state" | "matchId" | "world" | "fleet" | "gameServerName" | "region" | "address" | "endReason" | "endedBy",
     string
   >
-> & { readonly ports: readonly { readonly name: string; readonly port: number }[] };
+> & {
+  readonly outcome?: string;
+  readonly endCause?: string;
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
+};
 
 const text = readableBy(notEmpty);
 
-/** `match get|list|join|confirm|end`: the calls of the match service. */
+/** `match get|list|join|confirm|end|wait`: the calls of the match service. */
 export function addMatch(program: Command, session: Session): void {
   const match = program
     .command("match")
-    .description("find, join, confirm and end matches, in any cluster that policies name");
+    .description("find, join, confirm, end and wait for matches, in any cluster that policies name");
   const scoped = (command: Command, examples: readonly string[]): Command =>
     command
       .option("--region <region>", "look only in the clusters of this region", text)
@@ -52,11 +71,9 @@ export function addMatch(program: Command, session: Session): void {
         "after",
         `\nExamples:${examples.map((each) => `\n  npx stadion match ${command.name()} ${each}`).join("")}`,
       );
-  const named = (
+  const naming = (
     name: string,
     description: string,
-    call: MatchCallName,
-    describe: (response: JsonObject) => string,
     examples = ["match-17 --fleet arena", "--world castle --region eu"],
   ): Command =>
     scoped(
@@ -69,23 +86,26 @@ export function addMatch(program: Command, session: Session): void {
         .option("--server <name>", "only if it runs on this game server", text)
         .option("--uid <uid>", "only if it has this matchUid; with --server, it needs no ID", text),
       examples,
-    ).action(async (matchId: string | undefined, options: NameOptions & SeatFlags) => {
-      const { namespace, region, fleet, world, server, uid, output } = options;
-      if (!matchId && !world && !(server && uid))
-        throw new StadionError("Usage", "specify a match ID, --world, or --server with --uid");
-      checkHold(options.hold);
-      const request = {
-        ...{ namespace, region, matchId, world, matchUid: uid },
-        fleet: fleet && withoutKind(fleet, FLEET_KINDS),
-        gameServerName: server && withoutKind(server, GAME_SERVER_KINDS),
-        ...{ players: options.seat, list: options.seatList, holdSeconds: options.hold },
-      };
-      await using connection = session.connect();
-      const response = await callMatches(connection.transport, call, request, session.interrupted);
-      if (response.result === "NotFound")
-        throw new StadionError("Refused", `no such match is running in namespace ${namespace}, so nothing was ended`);
-      session.terminal.out(output === "table" ? describe(response) : await formatted(response, output));
-    });
+    );
+  const named = (
+    name: string,
+    description: string,
+    call: MatchCallName,
+    describe: (response: JsonObject) => string,
+    examples?: string[],
+  ): Command =>
+    naming(name, description, examples).action(
+      async (matchId: string | undefined, options: NameOptions & SeatFlags) => {
+        const { namespace, output, seat: players, seatList: list, hold: holdSeconds } = options;
+        const request = { ...requestOf(matchId, options), players, list, holdSeconds };
+        checkHold(holdSeconds);
+        await using connection = session.connect();
+        const response = await callMatches(connection.transport, call, request, session.interrupted);
+        if (response.result === "NotFound")
+          throw new StadionError("Refused", `no such match is running in namespace ${namespace}, so nothing was ended`);
+        session.terminal.out(output === "table" ? describe(response) : await formatted(response, output));
+      },
+    );
 
   scoped(
     match
@@ -119,6 +139,40 @@ export function addMatch(program: Command, session: Session): void {
       ? `The match on ${gameServerName} was ended.`
       : `The match on ${gameServerName} had already ended.`,
   );
+  naming("wait", "wait for a match to end; exits with 0 only if it has completed")
+    .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; no limit by default", durationMs)
+    .action((matchId: string | undefined, options: WaitOptions) => wait(session, matchId, options));
+}
+
+function requestOf(matchId: string | undefined, { namespace, region, fleet, world, server, uid }: NameOptions) {
+  if (!matchId && !world && !(server && uid))
+    throw new StadionError("Usage", "specify a match ID, --world, or --server with --uid");
+  return {
+    ...{ namespace, region, matchId, world, matchUid: uid },
+    fleet: fleet && withoutKind(fleet, FLEET_KINDS),
+    gameServerName: server && withoutKind(server, GAME_SERVER_KINDS),
+  };
+}
+
+async function wait(session: Session, matchId: string | undefined, options: WaitOptions): Promise<void> {
+  const { timeout, output } = options;
+  const request = requestOf(matchId, options);
+  await using connection = session.connect();
+  const waiting = (signal: AbortSignal) =>
+    waitForEnd(request, {
+      getMatch: (names) => callMatches(connection.transport, "getMatch", names as JsonObject, signal),
+      warn: (message) => session.terminal.err(`Warning: ${oneLine(message)}`),
+      signal,
+      clock,
+    });
+  const end = await (timeout
+    ? Deadline.after(clock, timeout).run(session.interrupted, waiting)
+    : waiting(session.interrupted)
+  ).catch((error: unknown) => {
+    throw error === TIMED_OUT ? new StadionError("TimedOut", "the match has not ended in time") : error;
+  });
+  session.terminal.out(output === "table" ? tableOf([end as unknown as Match]) : await formatted(end, output));
+  if (end.outcome !== "Completed") throw StadionError.alreadyReported("Refused");
 }
 
 function addLabels(selector: string, before: Labels = {}): Labels {
@@ -158,7 +212,9 @@ function tableOf(matches: readonly Match[]): string {
     ADDRESS: ({ address }) => address,
     PORTS: ({ ports }) => ports.map(({ name, port }) => (name ? `${name}:${port}` : port)).join(),
     REGION: ({ region }) => region,
+    OUTCOME: ({ outcome = "" }) => outcome,
     REASON: ({ endReason, endedBy }) => (endedBy ? `${endReason} by ${endedBy}` : endReason),
+    CAUSE: ({ endReason, endCause = "" }) => (endCause === endReason ? "" : endCause),
   };
   const columns = Object.entries(cells).filter(([, cell]) => matches.some(cell));
   const rows = matches.map((match) => columns.map(([, cell]) => oneLine(cell(match)) || "<none>"));

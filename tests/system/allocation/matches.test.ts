@@ -80,6 +80,57 @@ test("the CLI waits for a load, finds and ends the match, and why names the call
   await eventually(async () => expect(await cluster.stadion("why -l match=hangs")).toContain("did not load"));
 });
 
+test("match wait prints the end, and exits with 0 only for a completed match", async () => {
+  await cluster.servers("arena", 2);
+  const allocate = async (id: string) =>
+    JSON.parse(await cluster.stadion(`allocate arena --match-id ${id} --wait 30s -o json`)).status.gameServerName;
+  const [, cut] = [await allocate("played"), await allocate("cut")];
+  await expect(cluster.stadion("match wait played --timeout 1s")).rejects.toThrow("has not ended in time");
+  await expect(cluster.stadion("match wait typo")).rejects.toThrow("is not running");
+  const waiting = cluster.stadion("match wait played");
+  await cluster.stadion("match end played");
+  expect(await waiting).toMatch(/played +Ended .* Completed +MatchEnded by/);
+  await cluster.stadion(`delete pod ${cut}`);
+  await expect(cluster.stadion("match wait cut")).rejects.toThrow();
+  expect(await cluster.stadion("match get cut")).toMatch(/Disrupted .*PodDeleted/);
+});
+
+test("start() gives each end until the backend closes its match", async () => {
+  await using local = await start({ images: { node: [process.execPath] } });
+  await local.apply(FLEET);
+  await local.waitForFleet("arena");
+  const played = await local.allocate({ fleet: "arena", matchId: "played" });
+  const cut = await local.allocate({ fleet: "arena", matchId: "cut" });
+  const open = new Map([
+    ["played", played],
+    ["cut", JSON.parse(JSON.stringify(cut))],
+    ["forgotten", { gameServerName: "gone", matchUid: "0a1b/7", matchId: "forgotten" }],
+    ["garbled", { gameServerName: played.gameServerName, matchUid: "?", matchId: "garbled" }],
+    ["plain", { gameServerName: "plain" }],
+  ]);
+  await local.endMatch({ matchId: "played" });
+  await local.delete("pod", cut.gameServerName);
+  const [heard, unchecked] = [[] as string[], new Set<unknown>()];
+  const onError = (_: Error, about: { gameServerName?: string }) => void unchecked.add(about.gameServerName);
+  for await (const { matchId, outcome } of local.endedMatches(async () => open.values(), { onError })) {
+    if (heard.includes(`${matchId} ${outcome}`)) open.delete(matchId);
+    heard.push(`${matchId} ${outcome}`);
+    if (open.size === 2) break;
+  }
+  expect(heard.toSorted()).toEqual(
+    ["cut Disrupted", "forgotten Unknown", "played Completed"].flatMap((end) => [end, end]),
+  );
+  expect(unchecked).toEqual(new Set(["plain", played.gameServerName]));
+
+  const signal = AbortSignal.timeout(100);
+  await expect(Array.fromAsync(local.endedMatches(() => [], { signal }))).rejects.toMatchObject({
+    name: "TimeoutError",
+  });
+  const untilStop = Array.fromAsync(local.endedMatches(() => []));
+  await local.stop();
+  expect(await untilStop).toEqual([]);
+});
+
 test("start() has the same calls", async () => {
   await using local = await start({ images: { node: [process.execPath] } });
   await local.apply(FLEET);
