@@ -154,6 +154,7 @@ test("matches are neither read nor ended while a restored server may show an ear
     await expect(world.until(call(method, method === "listMatches" ? {} : { matchId: "m-1" }))).rejects.toThrow(
       /UNAVAILABLE.*restored/,
     );
+  await expect(world.until(call("checkMatches", { matches: { "uid/1": "gone" } }))).rejects.toThrow(/UNAVAILABLE/);
   await clock.advance(MAX_PAUSE_MS);
   expect(await world.until(call("getMatch", { matchId: "m-1" }))).toMatchObject({ state: "Running" });
 });

@@ -13,6 +13,21 @@ import { refusal } from "./service.ts";
 const match = { fleet: "arena", matchId: "m-1" };
 const GUEST = { matchId: "guest", selectors: [{ gameServerState: "Allocated" as const }] };
 
+test("the end of a match in another region is checked from here", async () => {
+  const { allocate, call } = await open({ clientPermissions: undefined });
+  await allocate({ ...inRegion("us"), matchId: "m-1" });
+  const { matchUid, gameServerName } = await call("getMatch", { ...match, region: "us" });
+  const matches = { [matchUid]: gameServerName, "forgotten/1": "gone" };
+  expect(await call("checkMatches", { matches, region: "us" })).toMatchObject({ ended: [], missing: ["forgotten/1"] });
+  await call("endMatch", { ...match, region: "us" });
+  expect(await call("checkMatches", { matches })).toMatchObject({
+    ended: [{ matchUid, region: "us", outcome: "Completed" }],
+    missing: [],
+    errors: [{ cluster: "asia", reason: "BAD_POLICY" }],
+  });
+  await expect(call("getMatch", { matchUid: "forgotten/1", gameServerName: "gone" })).rejects.toThrow("BAD_POLICY");
+});
+
 test("a match in another region is found, confirmed and ended from here", async () => {
   const { allocate, call, us, asia } = await open();
   const { gameServerName } = await allocate({ ...inRegion("us"), matchId: "m-1", claimTimeoutSeconds: 30 });

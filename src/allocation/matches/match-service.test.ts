@@ -41,7 +41,7 @@ test("a call that another cluster has forwarded goes no further, and has both ca
 
 test("a replica reports no match as missing before its cache is filled", async () => {
   const { world, client, clock, allocate } = await openMatches("a");
-  await allocate({ matchId: "m" });
+  const { metadata } = await allocate({ matchId: "m" });
   const listed = Promise.withResolvers<void>();
   const slow = withFaults(client, ({ resource }) =>
     resource === "gameservers" ? { type: "delay", until: listed.promise } : undefined,
@@ -53,8 +53,10 @@ test("a replica reports no match as missing before its cache is filled", async (
     call("listMatches", {}),
     call("resolveMatch", { ...match, forwarded: { cacheOnly: true } }),
   ];
+  const check = call("checkMatches", { matches: { [metadata?.annotations?.["stadion.dev/match-id"] ?? ""]: "a" } });
   await clock.advance(500);
   listed.resolve();
+  expect(await world.until(check)).toMatchObject({ ended: [], missing: [], errors: [] });
   expect(await world.until(listing)).toMatchObject({ matches: [{ gameServerName: "a" }] });
   expect(await world.until(lookup)).toMatchObject({ state: "Running" });
 });

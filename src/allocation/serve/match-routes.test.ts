@@ -1,6 +1,10 @@
+import { once } from "node:events";
+import { connect } from "node:http2";
 import { expect, onTestFinished, test } from "vitest";
 import { type Permission, parseClientPermissions } from "#api/allocation/permissions.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
 import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { matchMetadata } from "#rules/match/names.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { editServer, LOADED, lobbyServer } from "#tests/controller-harness/matches.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
@@ -49,6 +53,49 @@ test("a match is made, loaded, found and ended with a plain ID, over REST and gR
     status: 404,
     body: { details: [{ reason: "MATCH_NOT_FOUND" }] },
   });
+});
+
+test("ends are checked over REST and gRPC, whatever the length of a match's ID", async () => {
+  const { post, service } = await open();
+  using grpc = new GrpcClient(service.port);
+  // The clients set an ID in this way.
+  const matchId = "\u0001".repeat(200_000);
+  await post("/gameserverallocation", { namespace: "default", metadata: matchMetadata({}, {}, matchId) });
+  const { matchUid } = (await post("/matches/get", { ...match, matchId })).body;
+  const request = { namespace: "default", matches: { [matchUid as string]: "a" } };
+  expect((await post("/matches/check", request)).body).toEqual({ ended: [], missing: [], unreachable: [], errors: [] });
+  expect((await post("/matches/end", { ...match, matchId })).body.result).toBe("Ended");
+  const ended = [{ matchUid, matchId: "", outcome: "Completed", endCause: "MatchEnded" }];
+  expect((await post("/matches/check", request)).body).toMatchObject({ ended });
+  expect(await grpc.call(MatchService.method.checkMatches, request)).toMatchObject({ ended });
+});
+
+test("a check needs the permission read in its namespace", async () => {
+  const cluster = await openTestCluster([]);
+  const { port, create } = await openGuardedService(cluster, { matches: cluster.matches, clientPermissions });
+  const statusOf = async (name: string, namespace: string, permissions: Permission[]) => {
+    const credentials = bearer(await create(name, [namespace], undefined, permissions));
+    return (await postAllocation(port, { namespace: "default" }, { ...credentials, path: "/matches/check" })).status;
+  };
+  expect(await statusOf("reader", "default", ["read"])).toBe(200);
+  expect(await statusOf("ender", "default", ["end"])).toBe(403);
+  expect(await statusOf("other", "red", ["read"])).toBe(403);
+});
+
+test("a replica with a stale cache closes the connection, so that the caller can reach another", async () => {
+  const { client, allocate } = await openTestCluster([]);
+  const failing = withFaults(client, ({ verb }) => (verb === "watch" ? { type: "refuse" } : undefined));
+  const { matches } = await openTestCluster([], { client: failing });
+  const { port } = await openTestService(allocate, { matches, clientPermissions });
+  const session = connect(`http://127.0.0.1:${port}`);
+  onTestFinished(() => session.destroy());
+  const closed = once(session, "goaway");
+  await eventually(async () => {
+    const stream = session.request({ ":method": "POST", ":path": "/matches/check" });
+    const [headers] = await once(stream.resume().end('{"namespace":"default","matches":{"uid/1":"a"}}'), "response");
+    expect(headers[":status"]).toBe(503);
+  });
+  await closed;
 });
 
 test("a replica that stops tells a waiting caller that it may have a server", async () => {

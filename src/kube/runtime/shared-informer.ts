@@ -132,8 +132,7 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     while (!signal.aborted) {
       this.#connection = new AbortController();
       try {
-        this.#version ??= await this.#list(signal);
-        await this.#watch(this.#version, this.#connection.signal);
+        await this.#watch(this.#version ?? (await this.#list(signal)), this.#connection.signal);
       } catch (error) {
         if (!this.#connection.signal.aborted) await this.#recover(error, signal);
       }
@@ -168,8 +167,9 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     this.#replace(list.items);
     if (this.#synced) for (const handler of this.#handlers) handler.relisted?.();
     this.#synced = true;
+    this.#version = this.#reached(list.metadata.resourceVersion);
     this.#firstList.resolve();
-    return this.#reached(list.metadata.resourceVersion);
+    return this.#version;
   }
 
   async #watch(resourceVersion: string, signal: AbortSignal): Promise<void> {
