@@ -1,6 +1,7 @@
 /** The limits that a matchmaker meets. */
 
 import * as load from "#allocation/matches/await-load.ts";
+import * as checkBudget from "#allocation/matches/check-budget.ts";
 import * as matchRequest from "#allocation/matches/check-request.ts";
 import * as listBudget from "#allocation/matches/list-budget.ts";
 import * as matchIndex from "#allocation/matches/match-index.ts";
@@ -105,6 +106,8 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["`labels`", count(matchRequest.MAX_LABELS)],
     ["`pageSize`", count(pages.MAX_PAGE_SIZE)],
     ["Listing, per caller and replica", `Slowed to about ${count(listBudget.MATCHES_PER_SECOND)} matches a second`],
+    ["Matches in one `CheckMatches`", count(pages.MAX_CHECKED)],
+    ["Checking, per caller and replica", `${count(checkBudget.CHECKS_PER_SECOND)} matches a second`],
     [
       "Ended matches that a replica remembers",
       `About ${count(matchIndex.MAX_ENDED_KEYS / 2)}, for up to ${time(matchIndex.ENDED_MS)}`,
