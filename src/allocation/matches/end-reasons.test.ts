@@ -109,6 +109,33 @@ test("a record says nothing of an earlier match on its server, and its loss fail
   }
 });
 
+test.each([
+  [false, { endReason: "Abandoned", outcome: "Completed" }],
+  [true, { endReason: "PodDeleted", outcome: "Disrupted" }],
+])("the label of an abandoned server does not decide the outcome (Pod deleted: %s)", async (isDeleted, expected) => {
+  const { allocate, replica, apply, deletePod, setState } = await openMatchEnds();
+  const match = await allocate();
+  const { get } = await replica();
+  await apply(match, { type: "SetAbandoned", abandoned: true });
+  if (isDeleted) await deletePod(match);
+  await setState(match, "Shutdown");
+  expect(await get(match)).toMatchObject(expected);
+});
+
+test("a launched game whose load was missed has completed if its server is reused", async () => {
+  const { allocate, replica, apply, clock } = await openMatchEnds({
+    launch: { when: "Allocated" },
+    reuse: { maxMatches: 9 },
+  });
+  const match = await allocate();
+  const { get, missing } = await replica();
+  await missing(async () => {
+    await apply(match, { type: "SetMetadata", labels: {}, annotations: { "agones.dev/sdk-loaded": "true" } });
+    await apply(match, { type: "Reset", now: clock.now() });
+  });
+  expect(await get(match)).toMatchObject(COMPLETED);
+});
+
 test("a launched game that quits before it has loaded has failed, also at a new replica", async () => {
   const { allocate, replica, setState } = await openMatchEnds({ launch: { when: "Allocated" } });
   const match = await allocate();

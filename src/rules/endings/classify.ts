@@ -50,7 +50,7 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
 }
 
 /** Why a server that had been Ready is Shutdown, if no reason is stored and its Pod gives none. */
-export const shutdownReason = (before: GameServer, after: GameServer): EndReason =>
+const shutdownReason = (before: GameServer, after: GameServer): EndReason =>
   unusedMatch(before) ?? (before.status?.state === "Allocated" && isLaunching(after) ? "LaunchFailed" : "Completed");
 
 /** Corrects a reason with the Pod's final status. A game may shut down or fall silent before the kubelet reports why. */

@@ -4,8 +4,9 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
-import { hasEnded, returnReason, shutdownReason } from "../endings/classify.ts";
+import { hasEnded, unusedMatch } from "../endings/classify.ts";
 import { type EndCause, isEndReason } from "../endings/match-outcome.ts";
+import { isLaunching } from "../gameserver/launch.ts";
 import { DISRUPTED_MATCH_ANNOTATION, END_CAUSE_ANNOTATION } from "./keys.ts";
 import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
@@ -122,11 +123,13 @@ export function goesOn({ names, server }: RunningMatch, later: GameServer | unde
 /** Describes how a match ended. `later` is the first version of the server without the match, if any is left. */
 export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
   const own = later && later.metadata.uid === server.metadata.uid ? resetAsShutdown(server, later) : undefined;
-  const reason = own ? reasonOf(server, own) : "Unknown";
+  const cause = own ? causeIn(server, own, own !== later) : "Unknown";
+  // The label of an abandoned server can outlast the repeat that received it, so it must not decide the outcome.
+  const reason = ((cause === "Completed" || cause === "LaunchFailed") && unusedMatch(server)) || cause;
   const ended: EndedMatch = {
     names,
     reason,
-    cause: reason,
+    cause,
     endedBy: own && reason === "MatchEnded" ? matchEndedBy(own) : undefined,
     startedAt: readMatch(server).startedAt,
     endedAt,
@@ -135,16 +138,20 @@ export function endOf({ names, server }: RunningMatch, later: GameServer | undef
   return later && own ? revised(ended, later) : ended;
 }
 
-function reasonOf(before: GameServer, after: GameServer): EndCause {
-  if (!hasEnded(after)) return returnReason(before);
+/** The cause that two versions of a server show. `wasReset` says that the second stands for a later run. */
+function causeIn(before: GameServer, after: GameServer, wasReset: boolean): EndCause {
+  if (!hasEnded(after)) return "Completed";
   // After a gap in the watch, the server may have ended in a later match, or between two.
   const [was, is] = [readMatch(before), readMatch(after)];
   const isLater = is.uid ? is.uid !== was.uid : is.startedAt !== was.startedAt;
-  if (isLater || is.readySince !== was.readySince) return returnReason(before);
+  if (isLater || is.readySince !== was.readySince) return "Completed";
   // Ready() has removed the UID, but may have come from a process that was restarted after a crash.
   if (was.uid && !is.uid && !was.world) return "Unknown";
   if (!isTerminal(after)) return "Deleted";
-  return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
+  const stored = storedEndReason(after);
+  if (stored || after.status?.state !== "Shutdown") return stored ?? "Unhealthy";
+  // A game that quits before it has loaded gets no reset, so this one has loaded in a version that was missed.
+  return isInMatch(before) && isLaunching(after) && !wasReset ? "LaunchFailed" : "Completed";
 }
 
 /** Corrects an end with what the controller has stored on a later version of its server. */
@@ -156,7 +163,7 @@ export function revised(ended: EndedMatch, later: GameServer): EndedMatch {
   const [cause, disruption] = [stored(END_CAUSE_ANNOTATION), stored(DISRUPTED_MATCH_ANNOTATION)];
   // A set moves its Unhealthy servers to Shutdown, so the state does not show how the match ended.
   if (cause) return { ...ended, reason: "Unhealthy", cause, holdMs: 0 };
-  if (ended.reason === "Completed" && disruption && isEndReason(disruption))
+  if (ended.cause === "Completed" && disruption && isEndReason(disruption))
     return { ...ended, reason: disruption, cause: disruption, holdMs: 0 };
   if (ended.holdMs === 0) return ended;
   return { ...ended, holdMs: Math.min(ended.holdMs, holdMsOf(ended, later)) };

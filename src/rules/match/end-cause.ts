@@ -5,7 +5,7 @@ import type { Ending } from "#api/endings/record.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { classifyEnding, type MatchEnd, type Surroundings } from "../endings/classify.ts";
 import { gameExit, previousExit } from "../endings/game-exit.ts";
-import { causeOf, type EndCause, isDisruption, outcomeOf } from "../endings/match-outcome.ts";
+import { causeOf, type EndCause, isDisruption } from "../endings/match-outcome.ts";
 import { type EndedMatch, endOf, lastMatchOf, namesOf, type Query } from "./decide-match.ts";
 import { annotate } from "./edit.ts";
 import { END_CAUSE_ANNOTATION } from "./keys.ts";
@@ -28,14 +28,15 @@ export function withEndCause(stored: GameServer, next: GameServer, around: Surro
   return annotate(next, { [END_CAUSE_ANNOTATION]: `${cause},${namesOf(before).matchUids[0]}` });
 }
 
+/** Whether the server shows that its game ended the match with `Shutdown()` or `Ready()`. */
+const isGamesOwn = ({ reason, cause }: EndedMatch): boolean => cause === "Completed" && reason !== "Unhealthy";
+
 /** The value of `DISRUPTED_MATCH_ANNOTATION`, if the server alone would wrongly show this match as completed. */
 export function disruptionOf({ before, after, reason }: MatchEnd): string | undefined {
   // Allocators remember no match that was made with only Agones' fields.
   const { uid } = readMatch(before);
   if (!uid || !isDisruption(reason) || !isInMatch(before)) return undefined;
-  return endOf({ names: namesOf(before), server: before }, after).reason === "Completed"
-    ? `${reason},${uid}`
-    : undefined;
+  return isGamesOwn(endOf({ names: namesOf(before), server: before }, after)) ? `${reason},${uid}` : undefined;
 }
 
 type RecordedEnd = Pick<Ending, "matchUid" | "matchEndReason" | "matchEndCause">;
@@ -56,7 +57,7 @@ export function recordedEnd(
   const end = endOf({ names, server }, after);
   const fields = (matchEndReason: string, matchEndCause: string) => ({ matchUid, matchEndReason, matchEndCause });
   if (end.cause === "Unhealthy") return fields(end.reason, causeOf(reason, exitCode, after));
-  if (end.reason !== "Completed" || outcomeOf(reason) === "Completed") return fields(end.reason, end.cause);
+  if (!isGamesOwn(end) || reason === "Completed" || reason === end.reason) return fields(end.reason, end.cause);
   // An error exit may have followed Shutdown(), or an earlier controller may have hidden a crash behind that state.
   return isDisruption(reason) ? fields(reason, reason) : fields("Unknown", "Unknown");
 }
