@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { chmodSync, globSync, mkdirSync, mkdtempSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { eventually } from "#tests/process-harness/eventually.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { Program, run } from "#tests/process-harness/program.ts";
 import { NAKAMA_EXAMPLE } from "./nakama.ts";
@@ -21,6 +21,20 @@ const folder = mkdtempSync(join(parent, "n-"));
 const STADION = [join(ROOT, "tools/stadion.mjs"), "--data-dir", join(folder, "d")];
 const DATABASE = ["--database.address", "nakama@127.0.0.1:5432/postgres"];
 const NO_TELEMETRY = { env: { NAKAMA_TELEMETRY: "0" }, cwd: folder };
+
+/** The harness's own version works only inside Vitest. */
+async function eventually(check: () => unknown): Promise<unknown> {
+  for (const end = Date.now() + 120_000; ; await sleep(100)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (Date.now() > end) throw error;
+    }
+  }
+}
+
+const prints = (program: Program, pattern: RegExp) =>
+  eventually(() => assert.match(program.out + program.err, pattern));
 
 async function succeed(...command: Parameters<typeof run>): Promise<string> {
   const { code, out, err } = await run(...command);
@@ -48,7 +62,7 @@ async function startPostgres(): Promise<void> {
   const asNobody = ["--reuid=nobody", "--regid=nogroup", "--clear-groups"];
   await succeed("setpriv", [...asNobody, initdb, "--username=nakama", "--auth=trust", "--no-sync", data], { cwd: "/" });
   const postgres = [join(initdb, "..", "postgres"), "-D", data, "-k", "", "-h", "127.0.0.1"];
-  await new Program("setpriv", [...asNobody, ...postgres], { cwd: "/" }).prints(/ready to accept connections/);
+  await prints(new Program("setpriv", [...asNobody, ...postgres], { cwd: "/" }), /ready to accept connections/);
   await succeed(nakamaBinary, ["migrate", "up", ...DATABASE], NO_TELEMETRY);
 }
 
@@ -74,7 +88,7 @@ class Player {
   }
 
   async reads(pattern: RegExp): Promise<string> {
-    await eventually(() => assert.match(this.output, pattern), { every: 10, within: 60_000 });
+    await eventually(() => assert.match(this.output, pattern));
     return pattern.exec(this.output)?.[0] ?? "";
   }
 }
@@ -102,7 +116,7 @@ async function playWithSeats(): Promise<void> {
   await untilReady("lobby", 0);
   const secret = `STADION_TICKET_SECRET=${randomBytes(32).toString("hex")}`;
   await using nakama = launchNakama(...config, ...settings(secret, "STADION_WAIT_SECONDS=120"));
-  await nakama.prints(/Startup done/);
+  await prints(nakama, /Startup done/);
 
   const first = pair();
   await allRead(first, /Waiting for a server/);
@@ -139,7 +153,7 @@ async function playWithDefaults(): Promise<void> {
   await stadion("apply", "-f", join(ROOT, "examples/simple-game-server/fleet.yaml"));
   const required = settings("STADION_URL=http://127.0.0.1:8743", "STADION_FLEET=simple-game-server");
   await using nakama = launchNakama(...required, "--matchmaker.interval_sec", "1");
-  await nakama.prints(/Startup done/);
+  await prints(nakama, /Startup done/);
   const invitations = await allRead(pair(), /Match \w+ is at \S+\n/);
   invitations.push(await new Player("join", "").reads(/Match \w+ is at \S+\n/));
   assert.equal(new Set(invitations).size, 1);
@@ -154,7 +168,7 @@ async function playWithDefaults(): Promise<void> {
   assert.doesNotMatch(nakama.out, /"level":"error"/);
 }
 
-await new Program(process.execPath, [...STADION, "start", "--no-quick-start"]).prints(/Ctrl-C stops it/);
+await prints(new Program(process.execPath, [...STADION, "start", "--no-quick-start"]), /Ctrl-C stops it/);
 await startPostgres();
 await playWithSeats();
 await playWithDefaults();
