@@ -36,6 +36,7 @@ const FLEET = {
         ports: [{ name: "play", containerPort: 7654 }],
         health: { disabled: true },
         counters: { rooms: { count: 1, capacity: 4 } },
+        lists: { players: { capacity: 3 } },
         template: { spec: { containers: [{ name: "game", image: "node", args: ["-e", GAME] }] } },
       },
     },
@@ -51,6 +52,11 @@ test("the CLI waits for a load, finds and ends the match, and why names the call
   );
   const server = status.gameServerName;
   expect(status.loaded).toBe(true);
+  expect(await cluster.stadion("match join m-1 --seat ana --seat ben --hold 60s")).toContain(server);
+  await expect(cluster.stadion("match join m-1 --seat cy --seat di")).rejects.toThrow("2 of 3 seats");
+  await expect(cluster.stadion("match join m-1")).rejects.toThrow("--seat");
+  expect(await cluster.stadion("match list --free-seats 1")).toContain(server);
+  expect(await cluster.stadion("match list --free-seats 2")).not.toContain(server);
   expect(await cluster.stadion("match confirm m-1")).toContain(`${server} is confirmed`);
   expect(await cluster.stadion("match list arena")).toMatch(
     new RegExp(`m-1 +Running +arena +${server} +\\S+ +play:\\d+`),
@@ -136,11 +142,19 @@ test("start() has the same calls", async () => {
   await local.apply(FLEET);
   await local.waitForFleet("arena");
   const match = { fleet: "arena", matchId: "party of ana & ben" };
-  const { gameServerName, loaded } = await local.allocate({ ...match, loadSeconds: 20, claimTimeoutSeconds: 60 });
+  const result = await local.allocate({ ...match, loadSeconds: 20, claimTimeoutSeconds: 60 });
+  const { gameServerName, loaded } = result;
   expect([loaded, await local.confirm(match)]).toEqual([true, { gameServerName }]);
   const found = await local.getMatch(match);
   expect(found).toMatchObject({ ...match, state: "Running", counters: { rooms: { count: 1, capacity: 4 } } });
   expect(await Array.fromAsync(local.listMatches({ fleet: "arena" }))).toMatchObject([{ matchUid: found.matchUid }]);
+  for (const [at, name] of [match, result, found].entries())
+    expect(await local.joinMatch(name, { players: [`${at}`] })).toMatchObject({
+      lists: { players: { count: at + 1 } },
+    });
+  await expect(local.joinMatch(match, { players: ["late"] })).rejects.toMatchObject({ reason: "MATCH_FULL" });
+  await expect(local.joinMatch(match, { players: [] })).rejects.toMatchObject({ code: "Usage" });
+  expect(await Array.fromAsync(local.listMatches({ freeSeats: 1 }))).toEqual([]);
   expect(await local.endMatch(match)).toEqual({ result: "Ended", gameServerName });
   await expect(local.confirm(match)).rejects.toMatchObject({ code: "Refused", reason: "SERVER_ENDED" });
   await expect(local.getMatch({ matchId: "typo" })).rejects.toMatchObject({ reason: "MATCH_NOT_FOUND" });
