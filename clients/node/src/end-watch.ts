@@ -74,7 +74,8 @@ export class EndWatch {
         await this.#startRound();
         do {
           for (const end of this.#takeNews()) if (this.#goesOn()) yield end;
-          await this.#waitUntil(roundEnd, () => this.#news.length > 0);
+          // A caller that blocks the event loop for a whole round must not starve the checks.
+          await this.#waitUntil(Math.max(roundEnd, performance.now() + ROUND_MS / 10), () => this.#news.length > 0);
         } while (this.#goesOn() && performance.now() < roundEnd);
       }
     } finally {
