@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
 using static Stadion.Client.InvalidRequestException;
 
 namespace Stadion.Client;
@@ -18,8 +19,8 @@ public sealed class AllocatorClient : IDisposable
     /// <summary>Where recent matches got their servers, or may have. Starting elsewhere, a repeat could take a second one.</summary>
     private readonly Dictionary<string, Trail> matches = [];
     private readonly Queue<string> matchesByAge = new();
+    private readonly CancellationTokenSource disposal = new();
     private int hasWarned;
-    private volatile bool isDisposed;
 
     /// <summary>Does not connect yet.</summary>
     /// <exception cref="InvalidRequestException">An option is wrong.</exception>
@@ -95,6 +96,22 @@ public sealed class AllocatorClient : IDisposable
         return body.ToMatch(match.Namespace ?? options.Namespace, endpoint.Url);
     }
 
+    /// <summary>Holds seats in one running match, for all the players or none.</summary>
+    /// <exception cref="NoServerException">The match cannot take them.</exception>
+    /// <exception cref="ServerEndedException">The match has ended.</exception>
+    /// <exception cref="MatchNotFoundException">The match never ran, or ended long ago.</exception>
+    public Task<MatchInfo> JoinMatchAsync(MatchName match, Seats seats, CancellationToken cancellationToken = default) =>
+        JoinMatchAsync(match, seats, null, cancellationToken);
+
+    /// <inheritdoc cref="JoinMatchAsync(MatchName, Seats, CancellationToken)"/>
+    public async Task<MatchInfo> JoinMatchAsync(MatchName match, Seats seats, TimeSpan? timeout, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(seats);
+        Plan.CheckSeats(seats);
+        var (body, endpoint) = await AskAsync("join", match, timeout, cancellationToken, seats).ConfigureAwait(false);
+        return body.ToMatch(match.Namespace ?? options.Namespace, endpoint.Url);
+    }
+
     /// <summary>Shuts a match's server down, unless it hosts other matches too. Needs the permission <c>end</c>.</summary>
     public Task<EndResult> EndMatchAsync(MatchName match, CancellationToken cancellationToken = default) => EndMatchAsync(match, null, cancellationToken);
 
@@ -107,9 +124,7 @@ public sealed class AllocatorClient : IDisposable
         ListMatchesRequest? request = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         request ??= new();
-        var (@namespace, labels) = (request.Namespace ?? options.Namespace, Plan.KeepingNames(request.Labels));
-        CheckNames(("Namespace", @namespace), ("Fleet", request.Fleet), ("Region", request.Region));
-        var clusters = endpoints.Chunk(options.SameCluster ? endpoints.Length : 1).ToList();
+        var (@namespace, clusters) = (request.Namespace ?? options.Namespace, Clusters());
         // Clusters with policies also list each other's matches.
         var seen = new HashSet<string>();
         AllocatorException? failure = null;
@@ -119,9 +134,7 @@ public sealed class AllocatorClient : IDisposable
             string? pageToken = null;
             do
             {
-                var filter = Json.Object(
-                    ("namespace", @namespace), ("fleet", request.Fleet), ("region", request.Region), ("labels", Json.ToNode(labels)),
-                    ("includeValues", request.IncludeValues), ("pageSize", request.PageSize), ("pageToken", pageToken));
+                var filter = ListFilter(request, @namespace, pageToken);
                 (Body Body, Endpoint Endpoint) page;
                 try
                 {
@@ -147,11 +160,68 @@ public sealed class AllocatorClient : IDisposable
         if (failure is not null) throw failure;
     }
 
-    /// <summary>Closes the connections. Calls in progress finish first.</summary>
+    /// <summary>One page of ListMatchesAsync. The token is the previous page's NextPageToken. It throws only if no cluster responds.</summary>
+    public async Task<MatchPage> ListMatchesPageAsync(ListMatchesRequest? request = null, string? pageToken = null, CancellationToken cancellationToken = default)
+    {
+        request ??= new();
+        var @namespace = request.Namespace ?? options.Namespace;
+        var clusters = Clusters().ConvertAll(replicas => Context(replicas, sameCluster: true, request.Timeout, cancellationToken));
+        return await MatchPage.FetchAsync(ListFilter(request, @namespace, pageToken), @namespace, request.PageSize, clusters).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// The ends of the stored results that <paramref name="open"/> returns. It calls that twice a second, and repeats an end until its match is left out.
+    /// It throws only if every URL refuses the credentials, or has lacked this call for five minutes. Needs the permission <c>read</c>.
+    /// </summary>
+    public async IAsyncEnumerable<MatchInfo> EndedMatchesAsync(
+        Func<CancellationToken, Task<IEnumerable<MatchName>>> open,
+        EndedMatchesOptions? settings = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(open);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, disposal.Token);
+        // Its retries must not use up those of confirmations.
+        var context = Context(endpoints, options.SameCluster, settings?.Timeout, stop.Token) with { Budget = new() };
+        try
+        {
+            await foreach (var end in new EndWatch(open, options.Namespace, context, settings?.OnError).RunAsync().ConfigureAwait(false))
+                yield return end;
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+        }
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    /// <inheritdoc cref="EndedMatchesAsync(Func{CancellationToken, Task{IEnumerable{MatchName}}}, EndedMatchesOptions, CancellationToken)"/>
+    public IAsyncEnumerable<MatchInfo> EndedMatchesAsync(
+        Func<CancellationToken, Task<IEnumerable<MatchServer>>> open, EndedMatchesOptions? settings = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(open);
+        async Task<IEnumerable<MatchName>> NamesAsync(CancellationToken token) =>
+            (await open(token).ConfigureAwait(false)).Select(each => each is null ? new() : (MatchName)each);
+        return EndedMatchesAsync(NamesAsync, settings, cancellationToken);
+    }
+
+    /// <summary>Closes the connections, and ends the loops of EndedMatchesAsync. Other calls in progress finish first.</summary>
     public void Dispose()
     {
-        isDisposed = true;
+        disposal.Cancel();
         foreach (var endpoint in endpoints) endpoint.Dispose();
+    }
+
+    /// <summary>The endpoints of each cluster.</summary>
+    private List<Endpoint[]> Clusters() => [.. endpoints.Chunk(options.SameCluster ? endpoints.Length : 1)];
+
+    private static JsonObject ListFilter(ListMatchesRequest request, string @namespace, string? pageToken)
+    {
+        CheckNames(("Namespace", @namespace), ("Fleet", request.Fleet), ("Region", request.Region), ("List", request.List));
+        // An older allocator refuses these fields, even if they filter nothing.
+        var (freeSeats, list) = request.FreeSeats == 0 ? (null, null) : ((int?)request.FreeSeats, request.List);
+        return Json.Object(
+            ("namespace", @namespace), ("fleet", request.Fleet), ("region", request.Region), ("labels", Json.ToNode(Plan.KeepingNames(request.Labels))),
+            ("includeValues", request.IncludeValues), ("freeSeats", freeSeats), ("list", list), ("pageSize", request.PageSize), ("pageToken", pageToken));
     }
 
     private async Task ConfirmResultAsync(Allocation result, Endpoint source, Plan confirmation, CallContext context)
@@ -176,7 +246,8 @@ public sealed class AllocatorClient : IDisposable
     }
 
     /// <summary>The allocator checks that the fields name one match.</summary>
-    private async Task<(Body Body, Endpoint Endpoint)> AskAsync(string method, MatchName match, TimeSpan? timeout, CancellationToken cancellationToken)
+    private async Task<(Body Body, Endpoint Endpoint)> AskAsync(
+        string method, MatchName match, TimeSpan? timeout, CancellationToken cancellationToken, Seats? seats = null)
     {
         ArgumentNullException.ThrowIfNull(match);
         var (@namespace, fleet, matchId, world, region) = (match.Namespace ?? options.Namespace, match.Fleet, match.MatchId, match.World, match.Region);
@@ -198,12 +269,13 @@ public sealed class AllocatorClient : IDisposable
         Trail? trail;
         lock (matches) trail = matches.GetValueOrDefault(Plan.IdentityOf(@namespace, fleet, matchId));
         var own = namesServer || world is not null || region is not null ? null : trail?.Server;
+        if (seats is not null) return await JoinCall.JoinAsync(request, namesServer, seats, context, own).ConfigureAwait(false);
         return await new MatchCall(method, request, context) { IsExact = namesServer }.RunAsync(own).ConfigureAwait(false);
     }
 
     private CallContext Context(Endpoint[] allowed, bool sameCluster, TimeSpan? timeout, CancellationToken cancellationToken, double extraMs = 0)
     {
-        ObjectDisposedException.ThrowIf(isDisposed, this);
+        ObjectDisposedException.ThrowIf(disposal.IsCancellationRequested, this);
         var timeoutMs = timeout?.TotalMilliseconds ?? options.Timeout.TotalMilliseconds + extraMs;
         CheckTimeout(timeoutMs);
         return new(allowed, sameCluster, matchBudget, timeoutMs, cancellationToken);

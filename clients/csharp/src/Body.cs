@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace Stadion.Client;
 
@@ -36,11 +37,18 @@ internal sealed record Body
     public string? EndedAt { get; init; }
     public string? EndReason { get; init; }
     public string? EndedBy { get; init; }
+    public string? Outcome { get; init; }
+    public string? EndCause { get; init; }
+    public string[]? MatchIdLabels { get; init; }
 
     public Body[]? Matches { get; init; }
     public string? NextPageToken { get; init; }
     public string[]? Unreachable { get; init; }
     public EndResult? Result { get; init; }
+
+    /// <summary>The response to a check, whose field "ended" is a list.</summary>
+    [JsonIgnore]
+    public CheckBody? Check { get; init; }
 
     public int? Code { get; init; }
     public string? Message { get; init; }
@@ -76,6 +84,9 @@ internal sealed record Body
         EndedAt = Time(EndedAt),
         EndReason = EndReason ?? "",
         EndedBy = EndedBy ?? "",
+        Outcome = Enum.TryParse<MatchOutcome>(Outcome, out var outcome) ? outcome : null,
+        EndCause = EndCause is { Length: > 0 } ? EndCause : EndReason ?? "",
+        MatchIdLabels = MatchIdLabels ?? [],
     };
 
     private T To<T>(string endpoint) where T : MatchServer, new() => new()

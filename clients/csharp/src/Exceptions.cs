@@ -26,8 +26,12 @@ public abstract class AllocatorException(string message) : Exception(message)
         mayHaveWritten ? new OutcomeUnknownException(message) { Endpoint = endpoint } : new UnavailableException(message) { Endpoint = endpoint };
 }
 
-/// <summary>No server matches or loads in time, or the world does not exist or cannot take the players.</summary>
-public sealed class NoServerException(string message) : AllocatorException(message);
+/// <summary>No server matches or loads in time, the world does not exist, or the world or match cannot take the players.</summary>
+public sealed class NoServerException(string message) : AllocatorException(message)
+{
+    /// <summary>The match did not load before the request's deadline.</summary>
+    internal bool IsLoading { get; set; }
+}
 
 /// <summary>The allocator was too busy until the deadline. Nothing was allocated.</summary>
 public sealed class OverloadedException(string message) : AllocatorException(message);
@@ -56,7 +60,7 @@ public sealed class NotAuthorizedException(string message) : AllocatorException(
 /// <summary>The request may have taken effect.</summary>
 public sealed class OutcomeUnknownException(string message) : AllocatorException(message);
 
-/// <summary>A confirmation came too late, or the match was ended while it loaded.</summary>
+/// <summary>A confirmation or a join came too late, or the match was ended while it loaded.</summary>
 public sealed class ServerEndedException(string message) : AllocatorException(message);
 
 /// <summary>No cluster has the match, or remembers its end.</summary>

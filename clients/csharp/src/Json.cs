@@ -26,6 +26,8 @@ internal static class Json
     UseStringEnumConverter = true,
     GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(Body))]
+[JsonSerializable(typeof(CheckBody))]
+[JsonSerializable(typeof(IReadOnlyList<string>))]
 [JsonSerializable(typeof(Selector))]
 [JsonSerializable(typeof(LabelSelector))]
 [JsonSerializable(typeof(ListAction))]

@@ -37,9 +37,9 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>For the lookup before a confirmation. It gets each response as it arrives.</summary>
     private EarlyConfirmation? Early { get; init; }
 
-    private bool IsWrite => method is "confirm" or "end";
+    private bool IsWrite => method is "confirm" or "end" or "join";
 
-    private bool AsksAll => !IsExact && !context.SameCluster && context.Endpoints.Count > 1;
+    public bool AsksAll => !IsExact && !context.SameCluster && context.Endpoints.Count > 1;
 
     /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
     private Answer Best => answers.MaxBy(each => (RankOf(each.Body), each.Body.Generation, Body.Time(each.Body.StartedAt)));
@@ -130,7 +130,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         // A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
         var failures = errors.Values.Where(each =>
             !isDone || (AsksAll && IsWrite && !IsOutage(each) && each is not ServerEndedException && each.Reason != "UNSUPPORTED"));
-        var doubt = Precedence.SelectMany(kind => failures.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
+        var doubt = DoubtAmong(failures);
         if (answers.Count > 0 && doubt is null) return;
         throw doubt ?? errors.Values.FirstOrDefault(each => each is MatchNotFoundException) ?? errors.Values.First();
     }
@@ -154,8 +154,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             var second = await AskAsync(endpoint, Clock.NowMs + limitMs / 2).ConfigureAwait(false);
             if (!(outcome is OutcomeUnknownException && IsOutage(second))) outcome = second;
         }
-        // With a reason, the allocator has responded, and the failure is behind it.
-        if (outcome is UnavailableException { Reason: null } or OutcomeUnknownException { Reason: null } && context.TimeoutMs >= Call.FairTimeoutMs)
+        if (IsUnreachable(outcome) && context.TimeoutMs >= Call.FairTimeoutMs)
         {
             endpoint.MarkDown(started);
             if (AsksAll && (wasDown || (waitsAgain && limitMs >= Call.DistantMs))) endpoint.IsSilent = endpoint.IsDown;
@@ -183,11 +182,17 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;
     }
 
-    /// <summary>Returns a Body or an AllocatorException.</summary>
-    private async Task<object> AskAsync(Endpoint endpoint, double end)
+    /// <summary>One attempt at one endpoint. Returns a Body or an AllocatorException.</summary>
+    public async Task<object> AskAsync(Endpoint endpoint, double end)
     {
-        AllocatorException? Refusal() => endpoint.Has("matches") ? null : Call.Unsupported(endpoint, "matches", "cannot find matches");
-        if ((endpoint.IsDown || !endpoint.Has("matches"))
+        var (feature, effect) = method switch
+        {
+            "join" => ("match-join", "cannot join matches"),
+            "check" => ("match-check", "cannot report ended matches"),
+            _ => ("matches", "cannot find matches"),
+        };
+        AllocatorException? Refusal() => endpoint.Has(feature) ? null : Call.Unsupported(endpoint, feature, effect);
+        if ((endpoint.IsDown || !endpoint.Has(feature))
             && (await endpoint.ProbeAsync(end - Clock.NowMs, context.Cancellation).ConfigureAwait(false) ?? Refusal()) is { } unusable)
             return unusable;
         var fields = request.DeepClone();
@@ -198,14 +203,15 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             try
             {
                 var response = await endpoint.SendAsync(new(end - Clock.NowMs, $"/matches/{method}", json), context.Cancellation).ConfigureAwait(false);
-                if (response.Status == 200) return IsAnswer(response.Body) ? response.Body! : Failure("unexpected response: HTTP 200", IsWrite);
+                var body = method == "check" ? response.AsCheck() : response.Body;
+                if (response.Status == 200) return IsAnswer(body) ? body! : Failure("unexpected response: HTTP 200", IsWrite);
                 var error = Refusal() ?? response.ToError(endpoint.Url);
                 return error is OutcomeUnknownException && !IsWrite ? Failure($"unexpected response: HTTP {response.Status}", false) : error;
             }
             catch (TransportException error)
             {
-                // The connection may have been stale.
-                if (!error.IsCut || isRepeat) return Failure(error.Message, IsWrite && (isRepeat || error.WasConnected));
+                // The connection may have been stale. A join repeats by itself, because it must know of every request that was lost.
+                if (!error.IsCut || isRepeat || method == "join") return Failure(error.Message, IsWrite && (isRepeat || error.WasConnected));
             }
         }
 
@@ -218,6 +224,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         "get" or "resolve" => body?.State is not null,
         "list" => body?.Matches is not null,
         "end" => body?.Result is not null,
+        "check" => body?.Check?.Ended is not null,
         _ => body?.GameServerName is { Length: > 0 },
     };
 
@@ -234,5 +241,12 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
 
     private static bool IsShared(AllocatorException error) => error.Reason == "SERVER_SHARED";
 
-    private static bool IsOutage(object outcome) => outcome is UnavailableException or OutcomeUnknownException or OverloadedException;
+    /// <summary>The error that keeps a match from being called unknown.</summary>
+    public static AllocatorException? DoubtAmong(IEnumerable<AllocatorException> errors) =>
+        Precedence.SelectMany(kind => errors.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
+
+    /// <summary>With a reason, the allocator has responded, and the failure is behind it.</summary>
+    public static bool IsUnreachable(object outcome) => outcome is UnavailableException { Reason: null } or OutcomeUnknownException { Reason: null };
+
+    public static bool IsOutage(object outcome) => outcome is UnavailableException or OutcomeUnknownException or OverloadedException;
 }

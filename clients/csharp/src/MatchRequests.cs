@@ -58,9 +58,27 @@ public sealed record ListMatchesRequest
     /// <summary>The values of lists are left out by default, because seats are join tickets.</summary>
     public bool IncludeValues { get; init; }
 
+    /// <summary>Only the matches that can take this many more players in List.</summary>
+    public int FreeSeats { get; init; }
+
+    /// <summary>For FreeSeats. Default: <c>players</c>.</summary>
+    public string? List { get; init; }
+
     /// <summary>Default: 100. At most 500.</summary>
     public int? PageSize { get; init; }
 
     /// <summary>For each page. Default: the client's.</summary>
+    public TimeSpan? Timeout { get; init; }
+}
+
+public sealed record EndedMatchesOptions
+{
+    /// <summary>
+    /// Gets each problem that keeps results open, about once a minute while it lasts. The second argument names one result, or the
+    /// endpoint, namespace and region of several. It is empty if the results could not be read. The default writes to standard error.
+    /// </summary>
+    public Action<Exception, MatchName>? OnError { get; init; }
+
+    /// <summary>For each request, and for each call of the function that returns the results. Default: the client's.</summary>
     public TimeSpan? Timeout { get; init; }
 }

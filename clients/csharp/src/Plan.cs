@@ -137,7 +137,7 @@ internal sealed record Plan
 
     public static string Digest(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 16).ToLowerInvariant();
 
-    private static long? Seconds(TimeSpan? time) => time is { } given ? (long)Math.Ceiling(given.TotalSeconds) : null;
+    public static long? Seconds(TimeSpan? time) => time is { } given ? (long)Math.Ceiling(given.TotalSeconds) : null;
 
     /// <summary>A null label that names a match or world becomes empty, so that it selects none.</summary>
     public static Dictionary<string, string>? KeepingNames(IReadOnlyDictionary<string, string>? labels) =>
@@ -150,13 +150,18 @@ internal sealed record Plan
         return copy;
     }
 
+    public static void CheckSeats(Seats seats)
+    {
+        Check(seats.Players?.Count > 0, "Seats.Players must list at least one player");
+        Check(seats.Hold > TimeSpan.Zero, $"Seats.Hold must be positive: {seats.Hold}");
+    }
+
     private static JsonNode? WithSeats(AllocateRequest request)
     {
         var lists = Json.ToNode(request.Lists);
         if (request.Seats is not { } seats) return lists;
         var action = request.Lists?.GetValueOrDefault(seats.List) ?? new();
-        Check(seats.Players?.Count > 0, "Seats.Players must list at least one player");
-        Check(seats.Hold > TimeSpan.Zero, $"Seats.Hold must be positive: {seats.Hold}");
+        CheckSeats(seats);
         Check(action.AddValues is null, $"Seats adds to the list \"{seats.List}\", so Lists must not");
         var held = Json.ToNode(action with { AddValues = seats.Players })!;
         held["holdSeconds"] = Seconds(seats.Hold);

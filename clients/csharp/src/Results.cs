@@ -81,6 +81,15 @@ public sealed record MatchInfo : MatchServer
 
     /// <summary>Who ended the match.</summary>
     public string EndedBy { get; init; } = "";
+
+    /// <summary>Null unless the match has ended. Stadion 0.8.0 and earlier give none.</summary>
+    public MatchOutcome? Outcome { get; init; }
+
+    /// <summary>Like EndReason, but finer, such as Crashed.</summary>
+    public string EndCause { get; init; } = "";
+
+    /// <summary>The value of the label <c>match</c> for each ID that the server remembers.</summary>
+    public IReadOnlyList<string> MatchIdLabels { get; init; } = [];
 }
 
 public sealed record ServerAddress(string Type, string Address);
@@ -94,6 +103,9 @@ public sealed record MatchList(IReadOnlyList<string> Values, int Count, int Capa
 
 [JsonConverter(typeof(JsonStringEnumConverter<MatchState>))]
 public enum MatchState { Loading, Running, Ended }
+
+[JsonConverter(typeof(JsonStringEnumConverter<MatchOutcome>))]
+public enum MatchOutcome { Unknown, Completed, Failed, Disrupted, Cancelled }
 
 [JsonConverter(typeof(JsonStringEnumConverter<EndResult>))]
 public enum EndResult { Ended, AlreadyEnded, NotFound }

@@ -28,11 +28,13 @@ internal sealed class Transport(string url, Credentials credentials) : IDisposab
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(50);
 
     private readonly object gate = new();
-    private readonly string baseUrl = Regex.Replace(url, "/(gameserverallocation)?$", "");
+    private readonly string baseUrl = BaseOf(url);
     private readonly Activity responses = new();
     private HttpMessageInvoker? pool;
     private SslClientAuthenticationOptions? poolTls;
     private bool isDisposed;
+
+    public static string BaseOf(string url) => Regex.Replace(url, "/(gameserverallocation)?$", "");
 
     /// <summary>Throws TransportException. If the caller cancels, that is inside an OperationCanceledException.</summary>
     public async Task<Response> SendAsync(Exchange exchange, CancellationToken cancellationToken)

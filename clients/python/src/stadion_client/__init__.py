@@ -32,7 +32,7 @@ from .model import (
     Seats,
     Selector,
 )
-from .results import Allocation, EndResult, Match, MatchList
+from .results import Allocation, EndResult, Match, MatchList, MatchPage, Outcome
 
 __all__ = [
     "Address",
@@ -57,8 +57,10 @@ __all__ = [
     "MatchList",
     "MatchName",
     "MatchNotFoundError",
+    "MatchPage",
     "NoServerError",
     "NotAuthorizedError",
+    "Outcome",
     "OutcomeUnknownError",
     "OverloadedError",
     "Priority",

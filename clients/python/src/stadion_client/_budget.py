@@ -1,12 +1,11 @@
 """Limits the retries of all calls together, so that they cannot keep a failing allocator overloaded."""
 
-import asyncio
 import random
 import threading
 import time
 from collections.abc import Iterable
 
-from .cancellation import Cancellation
+from .cancellation import Cancellation, sleep
 from .errors import AllocatorError
 
 # In seconds. With less time, a retry would probably end with an unknown outcome.
@@ -43,10 +42,7 @@ class RetryBudget:
         asked = min((error.retry_after for error in errors if error and error.retry_after), default=0)
         while asked < (spare := deadline - time.monotonic() - MIN_RETRY):
             seconds = min(spare, asked + random.uniform(0, min(1, 0.1 * (1 << min(number, 4)))))
-            if cancel:
-                cancel._wait(threading.Event(), seconds)
-            else:
-                await asyncio.sleep(seconds)
+            await sleep(seconds, cancel)
             if self._take():
                 return True
             asked, number = 0, number + 1

@@ -33,7 +33,18 @@ PRECEDENCE = (
     InvalidRequestError,
 )
 # Without this field, a response with the status 200 is not the allocator's.
-PROOF = {"get": "state", "list": "matches", "confirm": "gameServerName", "end": "result", "resolve": "state"}
+PROOF = {
+    "get": "state",
+    "list": "matches",
+    "confirm": "gameServerName",
+    "end": "result",
+    "resolve": "state",
+    "join": "gameServerName",
+    "check": "ended",
+}
+# The feature that a call needs beyond "matches", and what an allocator without it cannot do.
+NEEDS = {"join": ("match-join", "cannot join matches"), "check": ("match-check", "cannot report ended matches")}
+WRITES = ("confirm", "end", "join")
 UNKNOWN, ENDED, RUNNING = range(3)
 OUTAGES = (UnavailableError, OutcomeUnknownError, OverloadedError)
 
@@ -72,7 +83,17 @@ def _is_found(body: Body) -> bool:
     return _rank(body) == RUNNING or is_over
 
 
-def _asks_all(question: Question, context: Context) -> bool:
+def is_unreachable(outcome: object) -> bool:
+    """With a reason, the allocator has responded, and the failure is behind it."""
+    return isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.reason
+
+
+def doubts_among(errors: list[AllocatorError]) -> list[AllocatorError]:
+    """The errors that keep a match from being called unknown, in order of precedence."""
+    return [it for kind in PRECEDENCE for it in errors if isinstance(it, kind) and it.reason != "UNKNOWN_REGION"]
+
+
+def asks_all(question: Question, context: Context) -> bool:
     return not question.is_exact and not context.same_cluster and len(context.endpoints) > 1
 
 
@@ -86,7 +107,7 @@ async def ask_for_match(question: Question, context: Context, own: KnownServer |
     def rest() -> Context:
         return replace(context, timeout=deadline - time.monotonic())
 
-    resolves = question.method == "confirm" and _asks_all(question, context)
+    resolves = question.method == "confirm" and asks_all(question, context)
     current = await _current_servers(question, context) if resolves else []
     question = replace(question, current=current[0][0] if current else None)
     try:
@@ -121,7 +142,7 @@ async def _current_servers(question: Question, context: Context) -> list[Answer]
     async def confirm(server: Body, endpoint: Endpoint) -> None:
         # A request that names its server marks no other as replaced.
         body = {**question.body, "gameServerName": server.get("gameServerName"), "matchUid": server.get("matchUid")}
-        await _ask(endpoint, replace(question, body=body), FIRST_ATTEMPT, context.cancel)
+        await ask(endpoint, replace(question, body=body), FIRST_ATTEMPT, context.cancel)
 
     brief = replace(context, timeout=min(context.timeout / 2, 2 * FIRST_ATTEMPT))
     with closing(EarlyConfirmation(context, confirm)) as early, suppress(*PRECEDENCE, MatchNotFoundError):
@@ -138,7 +159,7 @@ async def ask_clusters(question: Question, context: Context) -> list[Answer]:
 
 class _MatchCall:
     def __init__(self, question: Question, context: Context) -> None:
-        self._question, self._context, self._asks_all = question, context, _asks_all(question, context)
+        self._question, self._context, self._asks_all = question, context, asks_all(question, context)
         # The endpoints that are worth another attempt.
         self._open = list(context.endpoints)
         self._errors: dict[Endpoint, AllocatorError] = {}
@@ -177,7 +198,7 @@ class _MatchCall:
     async def _attempt(self, endpoint: Endpoint, limit: float, number: int) -> Body | AllocatorError:
         question, context = self._question, self._context
         started, was_down = time.monotonic(), endpoint.is_down
-        outcome = await _ask(endpoint, question, limit, context.cancel)
+        outcome = await ask(endpoint, question, limit, context.cancel)
         is_quick = time.monotonic() - started < limit / 2
         is_brief = is_quick and not was_down
         # A player may be waiting for a get, so it is not repeated after a timeout.
@@ -185,12 +206,10 @@ class _MatchCall:
         # One failure must not let another cluster's leaked server pass for the current one.
         asks_twice = (is_quick or waits_again) if self._asks_all else is_brief and not question.retries_unavailable
         if asks_twice and number == 0 and isinstance(outcome, OUTAGES):
-            second = await _ask(endpoint, question, limit / 2, context.cancel)
+            second = await ask(endpoint, question, limit / 2, context.cancel)
             if not (isinstance(outcome, OutcomeUnknownError) and isinstance(second, OUTAGES)):
                 outcome = second
-        # With a reason, the allocator has responded, and the failure is behind it.
-        is_unreachable = isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.reason
-        if is_unreachable and context.timeout >= FAIR_TIMEOUT:
+        if is_unreachable(outcome) and context.timeout >= FAIR_TIMEOUT:
             endpoint.mark_down(started)
             if self._asks_all and (was_down or (waits_again and limit >= DISTANT)):
                 endpoint.is_silent = endpoint.is_down
@@ -227,32 +246,34 @@ class _MatchCall:
             needs_all = self._asks_all and self._question.method in ("confirm", "end")
             excused = (*OUTAGES, ServerEndedError)
             errors = [it for it in errors if needs_all and not isinstance(it, excused) and it.reason != "UNSUPPORTED"]
-        doubts = [it for kind in PRECEDENCE for it in errors if isinstance(it, kind) and it.reason != "UNKNOWN_REGION"]
+        doubts = doubts_among(errors)
         if self._answers and not doubts:
             return self._answers
         raise [*doubts, *(it for it in errors if isinstance(it, MatchNotFoundError)), *errors][0]
 
 
-async def _ask(
+async def ask(
     endpoint: Endpoint, question: Question, limit: float, cancel: Cancellation | None
 ) -> Body | AllocatorError:
-    end, refusal = time.monotonic() + limit, unsupported(endpoint, "matches", "cannot find matches")
-    if (endpoint.is_down or "matches" not in endpoint.features) and (error := await endpoint.probe(limit, cancel)):
+    """One attempt at one endpoint."""
+    feature, effect = NEEDS.get(question.method, ("matches", "cannot find matches"))
+    end, refusal = time.monotonic() + limit, unsupported(endpoint, feature, effect)
+    if (endpoint.is_down or feature not in endpoint.features) and (error := await endpoint.probe(limit, cancel)):
         return error
-    if "matches" not in endpoint.features:
+    if feature not in endpoint.features:
         return refusal
     fields = dict(question.body)
     if question.current and question.current.get("generation") and "current-server" in endpoint.features:
         fields.update(generation=question.current["generation"], nonce=question.current.get("nonce", ""))
     body, path = json.dumps(fields).encode(), f"/matches/{question.method}"
-    kind: type[AllocatorError] = OutcomeUnknownError if question.method in ("confirm", "end") else UnavailableError
+    kind: type[AllocatorError] = OutcomeUnknownError if question.method in WRITES else UnavailableError
     for is_repeat in (False, True):
         try:
             response = await endpoint.send(body, path, max(0.001, end - time.monotonic()), cancel)
             break
         except TransportError as failure:
-            # A connection that was cut may have been stale.
-            if is_repeat or failure.is_timeout or not failure.was_connected:
+            # A connection that was cut may have been stale. A join repeats by itself, to know of every lost request.
+            if is_repeat or failure.is_timeout or not failure.was_connected or question.method == "join":
                 return (kind if is_repeat or failure.was_connected else UnavailableError)(str(failure), endpoint.url)
     unexpected = kind(f"unexpected response: HTTP {response.status}", endpoint.url)
     if response.status == 200:
@@ -261,7 +282,7 @@ async def _ask(
             if response.body and response.body.get(PROOF[question.method]) not in (None, "")
             else unexpected
         )
-    if "matches" not in endpoint.features:
+    if feature not in endpoint.features:
         return refusal
     error = response.to_error(endpoint.url)
     return unexpected if isinstance(error, OutcomeUnknownError) and kind is UnavailableError else error

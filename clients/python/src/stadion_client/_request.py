@@ -158,9 +158,20 @@ def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str)
     return {"namespace": named.get("namespace") or namespace, **{k: named.get(v) or "" for k, v in fields.items()}}
 
 
+def to_seats(seats: Seats) -> dict[str, Any]:
+    check(isinstance(seats, Seats), "seats must be a Seats object")
+    check(isinstance(seats.players, Sequence), "seats.players must be a list")
+    check(seats.players and not isinstance(seats.players, str), "seats.players must list at least one player")
+    check(seats.hold_seconds > 0, f"seats.hold_seconds must be positive: {seats.hold_seconds}")
+    return {"players": list(seats.players), "list": seats.list, "holdSeconds": seats.hold_seconds}
+
+
 def to_list_request(given: MatchFilter, namespace: str) -> dict[str, Any]:
     _check_fields(given, MatchFilter)
     fields = _to_json({**given, "labels": _keeping_names(given.get("labels"))})
+    # An older allocator refuses these fields, even if they filter nothing.
+    if not given.get("free_seats"):
+        fields = {name: value for name, value in fields.items() if name not in ("free_seats", "list")}
     return {"namespace": namespace, **{_camel(name): value for name, value in fields.items()}}
 
 
@@ -227,11 +238,7 @@ def _validate(request: Request) -> None:
     if match_id:
         check(MATCH not in (request.get("labels") or {}), f'match_id sets the label "{MATCH}", so labels must not')
     if seats is not None:
-        check(isinstance(seats, Seats), "seats must be a Seats object")
-        check(isinstance(seats.players, Sequence), "seats.players must be a list")
-        check(seats.players and not isinstance(seats.players, str), "seats.players must list at least one player")
-        check(seats.hold_seconds > 0, f"seats.hold_seconds must be positive: {seats.hold_seconds}")
-        action = (request.get("lists") or {}).get(seats.list)
+        action = (request.get("lists") or {}).get(to_seats(seats)["list"])
         check(not (action and action.add_values), f'seats adds to the list "{seats.list}", so lists must not')
 
 

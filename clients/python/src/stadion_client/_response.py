@@ -15,6 +15,8 @@ BY_REASON: dict[str, type[errors.AllocatorError]] = {
     "WORLD_FULL": errors.NoServerError,
     "WORLD_UNAVAILABLE": errors.NoServerError,
     "WORLD_NOT_FOUND": errors.NoServerError,
+    "MATCH_FULL": errors.NoServerError,
+    "MATCH_UNAVAILABLE": errors.NoServerError,
     "LOAD_TIMEOUT": errors.NoServerError,
     "SERVER_SHARED": errors.InvalidRequestError,
     "MATCH_NOT_FOUND": errors.MatchNotFoundError,
@@ -57,7 +59,7 @@ class Response:
             kind, reason = BY_REASON["NO_SERVER"], reason if reason == "UNAVAILABLE" else "NO_SERVER"
         else:
             kind = BY_REASON.get(reason) or _error_class(self.status, body.get("code"), message)
-        return kind(
+        error = kind(
             metadata.get("message", KEY_REUSED if reason == "KEY_REUSED" else message),
             endpoint,
             reason=reason,
@@ -65,6 +67,9 @@ class Response:
             retry_after=float(self.retry_after) if self.retry_after.isdecimal() else 0,
             parameters=tuple(filter(None, metadata.get("parameters", "").split(","))),
         )
+        if isinstance(error, errors.NoServerError) and metadata.get("state") == "Loading":
+            error._is_loading = reason == "MATCH_UNAVAILABLE"
+        return error
 
 
 def _error_class(status: int, code: object, message: str) -> type[errors.AllocatorError]:

@@ -44,6 +44,13 @@ class Cancellation:
         return is_set
 
 
+async def sleep(seconds: float, cancel: Cancellation | None) -> None:
+    if cancel:
+        cancel._wait(threading.Event(), seconds)
+    else:
+        await asyncio.sleep(seconds)
+
+
 def start_thread(work: Callable[[], T]) -> "Future[T]":
     """Unlike an executor, it never queues the work and does not delay the program's exit."""
     future: Future[T] = Future()

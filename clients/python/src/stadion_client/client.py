@@ -7,8 +7,18 @@ import sys
 import threading
 import time
 import warnings
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Generator,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import urlsplit
@@ -16,13 +26,17 @@ from urllib.parse import urlsplit
 from ._budget import RetryBudget
 from ._call import MAX_LOADS, Body, Call, Context, KnownServer, Trail
 from ._credentials import Credentials, File
+from ._end_watch import EndWatch
 from ._endpoint import Endpoint
+from ._join_call import join
 from ._match_call import Question, ask_clusters, ask_for_match
-from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan
+from ._match_page import ask_for_page
+from ._open_matches import Report
+from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan, to_seats
 from .cancellation import Cancellation, run_blocking
 from .errors import AllocatorError, CancelledError, MatchNotFoundError, UnavailableError, check
-from .model import MatchFilter, MatchName, Request
-from .results import Allocation, EndResult, Match, Server, to_allocation, to_match
+from .model import MatchFilter, MatchName, Request, Seats
+from .results import Allocation, EndResult, Match, MatchPage, Server, to_allocation, to_match
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
@@ -77,7 +91,8 @@ class AllocatorClient:
         self._match_budget = RetryBudget()
         # Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one.
         self._matches: dict[str, Trail] = {}
-        self._has_warned = False
+        self._watches: set[EndWatch] = set()
+        self._has_warned = self._is_closed = False
         self._lock = threading.Lock()
 
     def allocate(
@@ -125,6 +140,28 @@ class AllocatorClient:
     ) -> Match:
         return to_match(*(await self._ask("get", match, name, timeout, None)))
 
+    def join_match(
+        self,
+        match: Named = None,
+        *,
+        seats: Seats,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **name: Unpack[MatchName],
+    ) -> Match:
+        """Holds seats in one running match, for all the players or none.
+
+        Raises NoServerError if the match cannot take them, and otherwise like `confirm()`.
+        """
+        return to_match(
+            *run_blocking(self._ask("join", match, name, timeout, cancel or Cancellation(), to_seats(seats)))
+        )
+
+    async def join_match_async(
+        self, match: Named = None, *, seats: Seats, timeout: float | None = None, **name: Unpack[MatchName]
+    ) -> Match:
+        return to_match(*(await self._ask("join", match, name, timeout, None, to_seats(seats))))
+
     def end_match(
         self,
         match: Named = None,
@@ -155,8 +192,64 @@ class AllocatorClient:
     def list_matches_async(self, *, timeout: float | None = None, **where: Unpack[MatchFilter]) -> AsyncIterator[Match]:
         return self._list(where, timeout, None)
 
+    def list_matches_page(
+        self,
+        *,
+        page_token: str = "",
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **where: Unpack[MatchFilter],
+    ) -> MatchPage:
+        """One page of `list_matches()`. It raises only if no cluster responds."""
+        return run_blocking(self._page(where, page_token, timeout, cancel or Cancellation()))
+
+    async def list_matches_page_async(
+        self, *, page_token: str = "", timeout: float | None = None, **where: Unpack[MatchFilter]
+    ) -> MatchPage:
+        return await self._page(where, page_token, timeout, None)
+
+    def ended_matches(
+        self,
+        open_matches: Callable[[], Iterable[Named]],
+        *,
+        on_error: Callable[[Exception, MatchName], None] | None = None,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> Generator[Match, None, None]:
+        """The ends of the stored results that `open_matches` returns. Needs the permission `read`.
+
+        It calls `open_matches` twice a second, and repeats an end until its match is left out. It raises only if every
+        URL refuses the credentials, or has lacked this call for five minutes.
+
+        Args:
+            on_error: Gets each problem that keeps results open, about once a minute while it lasts. Its second argument
+                names one result, or the endpoint, namespace and region of several. It is empty if `open_matches`
+                failed. The default logs a warning.
+            timeout: The seconds for each request.
+        """
+        ends = self._ended(open_matches, on_error, timeout, cancel or Cancellation())
+        try:
+            with suppress(StopAsyncIteration):
+                while True:
+                    yield run_blocking(ends.__anext__())
+        finally:
+            run_blocking(ends.aclose())
+
+    def ended_matches_async(
+        self,
+        open_matches: Callable[[], Iterable[Named] | Awaitable[Iterable[Named]]],
+        *,
+        on_error: Callable[[Exception, MatchName], None] | None = None,
+        timeout: float | None = None,
+    ) -> AsyncGenerator[Match, None]:
+        """`open_matches` can be a coroutine function, which is cancelled after `timeout`."""
+        return self._ended(open_matches, on_error, timeout, None)
+
     def close(self) -> None:
-        """Closes the connections. Calls in progress finish first."""
+        """Closes the connections, and ends the loops of `ended_matches()`. Other calls in progress finish first."""
+        self._is_closed = True
+        for watch in self._watches.copy():
+            watch.stop()
         for endpoint in self._endpoints:
             endpoint.transport.close()
 
@@ -240,7 +333,13 @@ class AllocatorClient:
                     del self._matches[next(iter(self._matches))]
 
     async def _ask(
-        self, method: str, match: Named, name: MatchName, timeout: float | None, cancel: Cancellation | None
+        self,
+        method: str,
+        match: Named,
+        name: MatchName,
+        timeout: float | None,
+        cancel: Cancellation | None,
+        seats: Body | None = None,
     ) -> tuple[Body, str, str]:
         fields = vars(match) if isinstance(match, Server) else match or {}
         check(isinstance(fields, Mapping), "the match must be a result or a dictionary, or be named by keywords")
@@ -255,14 +354,14 @@ class AllocatorClient:
         question = Question(method, body, is_exact or bool(body["gameServerName"]))
         trail = self._matches.get(identity_of(body["namespace"], body["fleet"], body["matchId"]))
         own = trail.server if trail and not (question.is_exact or body["world"] or body["region"]) else None
-        answer, source = await ask_for_match(question, context, own)
+        answer, source = await (join(question, seats, context, own) if seats else ask_for_match(question, context, own))
         return answer, body["namespace"], source.url
 
     async def _list(
         self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None
     ) -> AsyncGenerator[Match, None]:
         request = to_list_request(where, self._namespace)
-        clusters = [self._endpoints] if self._same_cluster else [[each] for each in self._endpoints]
+        clusters = self._clusters()
         # Clusters with policies also list each other's matches.
         seen: set[str] = set()
         failures: list[AllocatorError] = []
@@ -288,6 +387,31 @@ class AllocatorClient:
                     break
         if failures:
             raise failures[0]
+
+    async def _page(
+        self, where: MatchFilter, token: str, timeout: float | None, cancel: Cancellation | None
+    ) -> MatchPage:
+        request = {**to_list_request(where, self._namespace), "pageToken": token}
+        return await ask_for_page(request, [self._context(each, True, timeout, cancel) for each in self._clusters()])
+
+    async def _ended(
+        self, read: Callable[[], Any], on_error: Report | None, timeout: float | None, cancel: Cancellation | None
+    ) -> AsyncGenerator[Match, None]:
+        check(callable(read), "ended_matches needs a function that returns the open matches")
+        context = self._context(self._endpoints, self._same_cluster, timeout, cancel)
+        watch = EndWatch(read, self._namespace, context, on_error)
+        self._watches.add(watch)
+        try:
+            if not self._is_closed:
+                async with aclosing(watch.run()) as ends:
+                    async for end in ends:
+                        yield end
+        finally:
+            self._watches.remove(watch)
+
+    def _clusters(self) -> list[list[Endpoint]]:
+        """The endpoints of each cluster."""
+        return [self._endpoints] if self._same_cluster else [[each] for each in self._endpoints]
 
     def _context(
         self,

@@ -28,7 +28,10 @@ class AllocatorError(Exception):
 
 
 class NoServerError(AllocatorError):
-    """No server matches or loads in time, or the world does not exist or cannot take the players."""
+    """No server matches or loads in time, the world does not exist, or the world or match cannot take the players."""
+
+    _is_loading = False
+    """The match did not load before the request's deadline."""
 
 
 class OverloadedError(AllocatorError):
@@ -52,7 +55,7 @@ class OutcomeUnknownError(AllocatorError):
 
 
 class ServerEndedError(AllocatorError):
-    """A confirmation came too late, or the match was ended while it loaded."""
+    """A confirmation or a join came too late, or the match was ended while it loaded."""
 
 
 class MatchNotFoundError(AllocatorError):

@@ -149,6 +149,10 @@ class MatchFilter(TypedDict, total=False):
     labels: Mapping[str, str]
     include_values: bool
     """The values of lists are left out by default, because seats are join tickets."""
+    free_seats: int
+    """Only the matches that can take this many more players in `list`."""
+    list: str
+    """For `free_seats`. Default: "players"."""
     page_size: int
 
 

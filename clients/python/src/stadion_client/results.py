@@ -11,6 +11,7 @@ from .errors import InvalidRequestError
 from .model import Address, Counter, List
 
 EndResult = Literal["Ended", "AlreadyEnded", "NotFound"]
+Outcome = Literal["Completed", "Failed", "Disrupted", "Cancelled", "Unknown"]
 Confirm = Callable[[float | None, Cancellation | None], Coroutine[Any, Any, None]]
 
 
@@ -98,6 +99,22 @@ class Match(Server):
     ended_at: str
     end_reason: str
     ended_by: str
+    outcome: Outcome | Literal[""] = ""
+    """Empty unless the match has ended. Stadion 0.8.0 and earlier give none."""
+    end_cause: str = ""
+    """Like `end_reason`, but finer, such as "Crashed"."""
+    match_id_labels: Sequence[str] = ()
+    """The value of the label "match" for each ID that the server remembers."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class MatchPage:
+    matches: Sequence[Match]
+    """Any page can be shorter than `page_size`."""
+    next_page_token: str
+    """Empty on the last page."""
+    unreachable: Sequence[str]
+    """The clusters and URLs whose matches are missing from this page."""
 
 
 def _server(body: Mapping[str, Any], metadata: Mapping[str, Any], endpoint: str) -> dict[str, Any]:
@@ -150,4 +167,7 @@ def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
         ended_at=body.get("endedAt", ""),
         end_reason=body.get("endReason", ""),
         ended_by=body.get("endedBy", ""),
+        outcome=body.get("outcome", ""),
+        end_cause=body.get("endCause") or body.get("endReason", ""),
+        match_id_labels=body.get("matchIdLabels", []),
     )
