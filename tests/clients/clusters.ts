@@ -4,6 +4,7 @@ import { expect, onTestFinished } from "vitest";
 import { outcomeOfError } from "#allocation/outcome.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { parseClientPermissions } from "#api/allocation/permissions.ts";
@@ -15,20 +16,19 @@ import { parseCertificates } from "#net/tls/pem.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { ClientTrust } from "#net/tls/trust-anchors.ts";
 import { createToken } from "#operations/tokens.ts";
+import { END_CAUSE_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
+import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
-import {
-  openTestCluster,
-  openTestService,
-  runDuringTest,
-  type TestCluster,
-} from "#tests/process-harness/allocator-fixtures.ts";
+import { openTestService, runDuringTest, type TestCluster } from "#tests/process-harness/allocator-fixtures.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
 const namespace = "default";
+let clusters = 0;
 const onChange = (): void => {};
 
 export const authority = await createAuthority({ commonName: "clusters", clock });
@@ -66,9 +66,13 @@ export class Cluster {
   }
 
   static async open(...servers: readonly (string | GameServer)[]): Promise<Cluster> {
-    return new Cluster(
-      await openTestCluster(servers.map((each) => (typeof each === "string" ? arenaServer(each) : each))),
-    );
+    // As in real clusters, no two have a match UID in common.
+    const { client, close } = await openTestApi({ clock, random: Math.random, uidPrefix: `cluster-${++clusters}` });
+    onTestFinished(close);
+    for (const each of servers) await client.create(GAMESERVERS, typeof each === "string" ? arenaServer(each) : each);
+    const { allocate, matches, checkApi, runnables } = wireAllocator({ client, gates, clock, log });
+    runDuringTest(...runnables);
+    return new Cluster({ client, allocate, matches, checkApi });
   }
 
   /** Starts an allocator service, and returns its URL. */
@@ -92,7 +96,7 @@ export class Cluster {
 
   /** Starts an allocator service behind a proxy. */
   async endpoint(
-    settings: Partial<Pick<FaultProxy, "isAgones" | "is030" | "isSilent">> = {},
+    settings: Partial<Pick<FaultProxy, "isAgones" | "is030" | "is080" | "isSilent">> = {},
     options: Partial<AllocatorServiceOptions> = {},
   ): Promise<FaultProxy> {
     const proxy = Object.assign(new FaultProxy(await this.serve(options)), settings);
@@ -151,6 +155,21 @@ export class Cluster {
 
   async end(name: string): Promise<void> {
     await this.api.client.delete(GAMESERVERS, namespace, name);
+  }
+
+  /** Ends the server's match as a controller does after a crash. */
+  async crash(name: string): Promise<void> {
+    const cause = `Crashed,${readMatch(await this.get(name)).uid}`;
+    await editServer(this.api.client, name, { state: "Unhealthy" }, { [END_CAUSE_ANNOTATION]: cause });
+  }
+
+  /** Ends the server's match normally, and makes the server Ready for another. */
+  async finish(name: string): Promise<void> {
+    await editServer(this.api.client, name, { state: "Ready", lists: { players: { values: [] } } });
+  }
+
+  async players(name: string): Promise<readonly string[]> {
+    return (await this.get(name)).status?.lists?.players?.values ?? [];
   }
 
   /** Lets a server that has ended disappear, as when its game has stopped. */

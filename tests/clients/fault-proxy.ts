@@ -24,6 +24,13 @@ interface Post {
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
 const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load", "parameters", "current-server"];
+const FEATURES_AFTER_080 = ["match-join", "match-check"];
+
+/** An allocator's own error. */
+export const refusal = (status: number, reason: string, metadata: object = {}): Fault => ({
+  status,
+  body: JSON.stringify({ message: reason, details: [{ domain: "stadion.dev", reason, metadata }] }),
+});
 
 export class FaultProxy {
   /** For the next POST requests, one each. */
@@ -32,6 +39,8 @@ export class FaultProxy {
   always: Fault | undefined;
   /** For the next lookups of a match, which the other faults leave alone. */
   readonly lookupFaults: Fault[] = [];
+  /** For every POST request to one path, before the other faults. */
+  readonly byPath = new Map<string, Fault>();
   lookupDelayMs = 0;
   /** Lookups are held until this resolves. */
   lookupGate: Promise<void> | undefined;
@@ -41,6 +50,8 @@ export class FaultProxy {
   isAgones = false;
   /** Hides the later features and refuses `excludeServers` as an unknown field, as Stadion 0.3.0 does. */
   is030 = false;
+  /** Hides the features of joins and checks, as Stadion 0.8.0 lacks them. */
+  is080 = false;
   /** POST requests are held until this resolves. */
   gate: Promise<void> | undefined;
   /** Runs after the allocator has sent a response that will be `lost`. */
@@ -92,7 +103,7 @@ export class FaultProxy {
       const timeoutMs = Number(/^(\d+)m$/.exec(String(incoming.headers["grpc-timeout"]))?.[1]);
       const call = String(incoming.headers["stadion-call"] ?? "");
       this.posts.push({ body: JSON.parse(body), url, timeoutMs, call, at: performance.now() });
-      fault = this.faults.shift() ?? this.always;
+      fault = this.byPath.get(url) ?? this.faults.shift() ?? this.always;
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
       if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
       await this.gate;
@@ -115,10 +126,11 @@ export class FaultProxy {
     if (fault === "unanswered") return;
     const { connection: _connection, ...replyHeaders } = reply.headers;
     if (this.isAgones) for (const name of STADION_HEADERS) delete replyHeaders[name];
-    if (this.is030)
+    const hidden = [...(this.is030 ? FEATURES_AFTER_030 : []), ...FEATURES_AFTER_080];
+    if (this.is030 || this.is080)
       replyHeaders["stadion-features"] = String(replyHeaders["stadion-features"])
         .split(",")
-        .filter((feature) => !FEATURES_AFTER_030.includes(feature.trim()))
+        .filter((feature) => !hidden.includes(feature.trim()))
         .join(",");
     response.writeHead(reply.statusCode ?? 502, replyHeaders).end(replyBody);
   }

@@ -5,11 +5,16 @@ import { freePort } from "#tests/process-harness/free-port.ts";
 import { AllocatorClient, InvalidRequestError, NoServerError, UnavailableError } from "../../clients/node/src/index.ts";
 import { RetryBudget } from "../../clients/node/src/retry-budget.ts";
 import { Cluster } from "./clusters.ts";
+import { serve } from "./drivers/node/commands.mjs";
 import { testClient } from "./scenarios.ts";
 
 const SOURCE = new URL("../../clients/node/src/index.ts", import.meta.url).href;
 
-testClient(async () => [process.execPath, join(import.meta.dirname, "drivers/node/driver.mjs"), SOURCE], ["slow"]);
+testClient(
+  async () => [process.execPath, join(import.meta.dirname, "drivers/node/driver.mjs"), SOURCE],
+  ["slow"],
+  (line, write) => serve(AllocatorClient, line, write),
+);
 
 test("mistakes that only JavaScript allows are refused before anything is sent", async () => {
   const endpoint = await (await Cluster.open("a")).endpoint();
@@ -30,6 +35,12 @@ test("mistakes that only JavaScript allows are refused before anything is sent",
     await expect(refused).rejects.toThrow(message);
     await expect(refused).rejects.toBeInstanceOf(InvalidRequestError);
   }
+  await expect(client.joinMatch({ matchId: "m" }, { players: ["p"], hold: 5 } as never)).rejects.toThrow(
+    'no field "hold"',
+  );
+  await expect(client.joinMatch({ matchId: "m" }, undefined as never)).rejects.toThrow("players must be an array");
+  await expect(client.endedMatches([] as never).next()).rejects.toThrow("needs a function");
+  await expect(client.endedMatches(() => [], { onErorr() {} } as never).next()).rejects.toThrow('no field "onErorr"');
   const reason = new Error("the party left");
   await expect(client.allocate({ fleet: "arena", signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   expect(endpoint.connections).toBe(0);
@@ -46,6 +57,26 @@ test("a call that names a match does not wait for a cluster in a long outage", a
   const selectors = [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] as const;
   await expect(client.allocate({ fleet: "arena", selectors })).rejects.toBeInstanceOf(UnavailableError);
   expect(pause).not.toHaveBeenCalled();
+});
+
+test("a loop of ends fails once every URL has lacked the call for five minutes", { tags: "slow" }, async () => {
+  const cluster = await Cluster.open("a");
+  const client = new AllocatorClient({ url: (await cluster.endpoint({ is080: true })).url });
+  onTestFinished(() => client.close());
+  const result = await client.allocate({ fleet: "arena" });
+  const now = performance.now.bind(performance);
+  let [laterMs, isReported] = [0, false];
+  using _later = vi.spyOn(performance, "now").mockImplementation(() => now() + laterMs);
+  // Each round after the first report takes two more minutes.
+  const open = () => {
+    if (isReported) laterMs += 120_000;
+    return [result];
+  };
+  const onError = () => {
+    isReported = true;
+  };
+  await expect(client.endedMatches(open, { onError }).next()).rejects.toMatchObject({ reason: "UNSUPPORTED" });
+  expect(laterMs).toBeGreaterThanOrEqual(300_000);
 });
 
 test("an undefined label is left out, unless it would name a running match", async () => {

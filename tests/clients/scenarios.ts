@@ -3,30 +3,39 @@
 import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import { BUILD_TIMEOUT_MS, type Command } from "#tests/conformance/workspace.ts";
 import type { ClientOptions } from "../../clients/node/src/index.ts";
-import { type Client, Driver } from "./driver.ts";
+import { type Client, Driver, type Serve } from "./driver.ts";
+import { countOnlyRunningTime } from "./running-time.ts";
 import { CALLS } from "./scenarios/calls.ts";
 import { CREDENTIALS } from "./scenarios/credentials.ts";
 import { CURRENT_SERVER } from "./scenarios/current-server.ts";
+import { ENDS, SLOW_ENDS } from "./scenarios/ends.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
+import { JOINS, SLOW_JOINS } from "./scenarios/joins.ts";
 import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
 import { MATCH_CALLS } from "./scenarios/match-calls.ts";
 import { MATCHES } from "./scenarios/matches.ts";
 import { OUTAGES } from "./scenarios/outages.ts";
+import { PAGES } from "./scenarios/pages.ts";
 import { REPLACEMENTS } from "./scenarios/replacements.ts";
 import { REQUESTS, SLOW_REQUESTS } from "./scenarios/requests.ts";
 import { WORLDS } from "./scenarios/worlds.ts";
 
 export type Scenarios = Readonly<Record<string, (open: (options: ClientOptions) => Promise<Client>) => Promise<void>>>;
 
-/** The slow scenarios outlast a timer in the client, or fail over between clusters. They get `slowTags`. */
-export function testClient(build: () => Promise<Command>, slowTags: readonly string[] = []): void {
+/**
+ * The slow scenarios outlast a timer in the client, or fail over between clusters. They get `slowTags`.
+ * With `serve`, the others run the client in this process, where a busy machine cannot make its requests time out.
+ */
+export function testClient(build: () => Promise<Command>, slowTags: readonly string[] = [], serve?: Serve): void {
   let driver: Driver;
+  let nearby: Driver | undefined;
   beforeAll(async () => {
     driver = new Driver(await build());
+    nearby = serve && new Driver(serve);
   }, BUILD_TIMEOUT_MS);
-  afterAll(() => driver?.close());
-  const open = async (options: ClientOptions): Promise<Client> => {
-    const client = await driver.open(options);
+  afterAll(() => Promise.all([driver?.close(), nearby?.close()]));
+  const openIn = (chosen: Driver) => async (options: ClientOptions) => {
+    const client = await chosen.open(options);
     onTestFinished(async () => void (await client.close()));
     return client;
   };
@@ -34,6 +43,9 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...REQUESTS,
     ...MATCHES,
     ...MATCH_CALLS,
+    ...JOINS,
+    ...PAGES,
+    ...ENDS,
     ...LOADS,
     ...REPLACEMENTS,
     ...WORLDS,
@@ -41,13 +53,19 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...CREDENTIALS,
     ...CALLS,
   };
-  for (const [name, scenario] of Object.entries(fast)) test(name, () => scenario(open));
+  for (const [name, scenario] of Object.entries(fast))
+    test(name, () => {
+      if (nearby) countOnlyRunningTime();
+      return scenario(openIn(nearby ?? driver));
+    });
   for (const [name, scenario] of Object.entries({
     ...SLOW_REQUESTS,
+    ...SLOW_JOINS,
+    ...SLOW_ENDS,
     ...SLOW_LOADS,
     ...SLOW_FAILURES,
     ...CURRENT_SERVER,
     ...OUTAGES,
   }))
-    test(name, { tags: [...slowTags] }, () => scenario(open));
+    test(name, { tags: [...slowTags] }, () => scenario(openIn(driver)));
 }

@@ -42,7 +42,7 @@ async Task<object?> Run(JsonNode command, int id, int of)
 {
     var cancellation = cancellations[id].Token;
     var timeout = (double?)command["request"]?["timeoutMs"] is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
-    MatchName Match() => (int?)command["stored"] is { } stored ? StoreAndLoad(results[stored]) : Read<MatchName>(command["match"]);
+    MatchName Match() => Load(command);
     switch ((string?)command["op"])
     {
         case "open":
@@ -67,6 +67,16 @@ async Task<object?> Run(JsonNode command, int id, int of)
             return results[id] = await clients[of].Client.GetMatchAsync(Match(), timeout, cancellation);
         case "endMatch":
             return await clients[of].Client.EndMatchAsync(Match(), timeout, cancellation);
+        case "joinMatch":
+            return results[id] = await clients[of].Client.JoinMatchAsync(Match(), Read<Seats>(command["request"]!["seats"]), timeout, cancellation);
+        case "listMatchesPage":
+            var filter = command["request"]!.AsObject();
+            var pageToken = (string?)filter["pageToken"];
+            filter.Remove("pageToken");
+            return await clients[of].Client.ListMatchesPageAsync(Read<ListMatchesRequest>(filter), pageToken, cancellation);
+        case "endedMatches":
+            await Follow(command, id, of);
+            return null;
         case "listMatches":
             var matches = new List<MatchInfo>();
             try
@@ -82,6 +92,31 @@ async Task<object?> Run(JsonNode command, int id, int of)
         default:
             throw new NotSupportedException(command.ToJsonString());
     }
+}
+
+async Task Follow(JsonNode command, int id, int of)
+{
+    void Send(object @event) => Console.WriteLine(JsonSerializer.Serialize(new { id, @event }, json));
+    async Task<IEnumerable<MatchName>> Open(CancellationToken _)
+    {
+        var file = JsonNode.Parse(File.ReadAllText((string)command["file"]!))!;
+        Send(new { round = true });
+        if ((string?)file["fault"] == "throws") throw new IOException("the database is down");
+        if ((string?)file["fault"] == "hangs") await new TaskCompletionSource().Task;
+        return file["results"]!.AsArray().Select(each => Load(each!));
+    }
+    var settings = new EndedMatchesOptions { OnError = (error, about) => Send(new { error = Describe(error, of), about }) };
+    await foreach (var end in clients[of].Client.EndedMatchesAsync(Open, settings, cancellations[id].Token))
+    {
+        Send(new { end });
+        await Task.Delay((int)command["consumeMs"]!);
+    }
+}
+
+MatchName Load(JsonNode given)
+{
+    if ((int?)given["stored"] is { } stored) return StoreAndLoad(results[stored]);
+    return (string?)given["json"] is { } text ? JsonSerializer.Deserialize<Allocation>(text, plain)! : Read<MatchName>(given["match"]);
 }
 
 object Describe(Exception failure, int of) => new

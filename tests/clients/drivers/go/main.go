@@ -18,7 +18,8 @@ import (
 type command struct {
 	ID, Of, Stored int
 	Match          allocator.MatchName
-	Op             string
+	Op, File       string
+	ConsumeMs      time.Duration
 	Options        struct {
 		allocator.Options
 		URL       []string
@@ -28,9 +29,10 @@ type command struct {
 		allocator.Request
 		TimeoutMs, WaitSeconds, ClaimTimeoutSeconds, MaxLatencyMs, LoadSeconds time.Duration
 
-		Replaces      any
-		IncludeValues bool
-		PageSize      int
+		Replaces            any
+		IncludeValues       bool
+		PageSize, FreeSeats int
+		List, PageToken     string
 
 		Seats *struct {
 			allocator.Seats
@@ -69,7 +71,9 @@ func run(ctx context.Context, c command, object any) (any, error) {
 		return nil, nil
 	case "confirm":
 		return nil, object.(*allocator.Allocation).Confirm(ctx)
-	case "confirmMatch", "getMatch", "endMatch", "listMatches":
+	case "endedMatches":
+		return nil, follow(ctx, c, object.(*allocator.Client))
+	case "confirmMatch", "getMatch", "endMatch", "joinMatch", "listMatches", "listMatchesPage":
 		return ask(ctx, c, object.(*allocator.Client))
 	}
 	given, request := c.Request, c.Request.Request
@@ -115,33 +119,100 @@ func describe(result any) map[string]any {
 	return fields
 }
 
-func ask(ctx context.Context, c command, client *allocator.Client) (any, error) {
-	if stored, ok := objects.Load(c.Stored); ok {
-		if _, isMatch := stored.(*allocator.Match); isMatch {
-			match := convert[allocator.Match](stored)
-			c.Match = match.MatchName()
-		} else if loaded := convert[allocator.Allocation](stored); loaded.Confirm(ctx) == nil {
-			panic("a stored result confirmed without a client")
-		} else {
-			c.Match = loaded.MatchName()
-		}
-	}
-	switch c.Op {
-	case "confirmMatch":
-		return nil, client.Confirm(ctx, c.Match)
-	case "endMatch":
-		return client.EndMatch(ctx, c.Match)
-	case "getMatch":
-		match, err := client.GetMatch(ctx, c.Match)
-		objects.Store(c.ID, match)
-		return describe(match), err
-	}
-	r := c.Request
-	matches, err := client.ListMatches(ctx, allocator.MatchFilter{Fleet: r.Fleet, Region: r.Region, Labels: r.Labels, IncludeValues: r.IncludeValues, PageSize: r.PageSize})
+func describeAll(matches []*allocator.Match) []any {
 	described := []any{}
 	for _, each := range matches {
 		described = append(described, describe(each))
 	}
+	return described
+}
+
+func load(ctx context.Context, given allocator.MatchName, id int) allocator.MatchName {
+	stored, ok := objects.Load(id)
+	if !ok {
+		return given
+	} else if _, isMatch := stored.(*allocator.Match); isMatch {
+		match := convert[allocator.Match](stored)
+		return match.MatchName()
+	}
+	loaded := convert[allocator.Allocation](stored)
+	if loaded.Confirm(ctx) == nil {
+		panic("a stored result confirmed without a client")
+	}
+	return loaded.MatchName()
+}
+
+func follow(ctx context.Context, c command, client *allocator.Client) error {
+	send := func(event map[string]any) { write(map[string]any{"id": c.ID, "event": event}) }
+	return client.EndedMatches(ctx, allocator.EndHandlers{
+		Open: func(ctx context.Context) (names []allocator.MatchName, err error) {
+			text, _ := os.ReadFile(c.File)
+			file := convert[struct {
+				Fault   string
+				Results []struct {
+					Match  allocator.MatchName
+					Stored int
+					JSON   string
+				}
+			}](json.RawMessage(text))
+			send(map[string]any{"round": true})
+			if file.Fault == "throws" {
+				return nil, errors.New("the database is down")
+			} else if file.Fault == "hangs" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			for _, each := range file.Results {
+				if each.JSON != "" {
+					// A field that another language spells differently stays empty.
+					var loaded allocator.Allocation
+					_ = json.Unmarshal([]byte(each.JSON), &loaded)
+					each.Match = loaded.MatchName()
+				}
+				names = append(names, load(ctx, each.Match, each.Stored))
+			}
+			return names, nil
+		},
+		OnEnd: func(end *allocator.Match) error {
+			send(map[string]any{"end": describe(end)})
+			time.Sleep(c.ConsumeMs * time.Millisecond)
+			return nil
+		},
+		OnError: func(err error, about allocator.MatchName) {
+			send(map[string]any{"error": describeError(err, nil), "about": describe(about)})
+		},
+	})
+}
+
+func ask(ctx context.Context, c command, client *allocator.Client) (any, error) {
+	name, r := load(ctx, c.Match, c.Stored), c.Request
+	filter := allocator.MatchFilter{
+		Fleet: r.Fleet, Region: r.Region, Labels: r.Labels, IncludeValues: r.IncludeValues, PageSize: r.PageSize, FreeSeats: r.FreeSeats, List: r.List,
+	}
+	switch c.Op {
+	case "confirmMatch":
+		return nil, client.Confirm(ctx, name)
+	case "endMatch":
+		return client.EndMatch(ctx, name)
+	case "getMatch":
+		match, err := client.GetMatch(ctx, name)
+		objects.Store(c.ID, match)
+		return describe(match), err
+	case "joinMatch":
+		r.Seats.Hold = r.Seats.HoldSeconds * time.Second
+		match, err := client.JoinMatch(ctx, name, r.Seats.Seats)
+		objects.Store(c.ID, match)
+		return describe(match), err
+	case "listMatchesPage":
+		page, err := client.ListMatchesPage(ctx, filter, r.PageToken)
+		if err != nil {
+			return nil, err
+		}
+		unreachable := append([]string{}, page.Unreachable...)
+		return map[string]any{"matches": describeAll(page.Matches), "nextPageToken": page.NextPageToken, "unreachable": unreachable}, nil
+	}
+	matches, err := client.ListMatches(ctx, filter)
+	described := describeAll(matches)
 	if err != nil {
 		return map[string]any{"matches": described, "error": describeError(err, client)}, nil
 	}
@@ -177,6 +248,12 @@ func describeError(err error, object any) map[string]any {
 	return described
 }
 
+func write(line map[string]any) {
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		panic(err)
+	}
+}
+
 func main() {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var c command
@@ -186,10 +263,6 @@ func main() {
 		// The next command may already cancel this one.
 		ctx, cancel := context.WithCancel(context.Background())
 		cancellations.Store(c.ID, cancel)
-		go func() {
-			if err := json.NewEncoder(os.Stdout).Encode(serve(ctx, c)); err != nil {
-				panic(err)
-			}
-		}()
+		go func() { write(serve(ctx, c)) }()
 	}
 }

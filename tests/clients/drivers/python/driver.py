@@ -6,10 +6,13 @@ import json
 import pickle
 import re
 import sys
+import threading
+import time
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from pathlib import Path
+from typing import Any, cast
 
 import stadion_client as stadion
 
@@ -17,6 +20,7 @@ objects: dict[int, Any] = {}
 cancellations: dict[int, Callable[[], object]] = {}
 is_blocking: dict[int, bool] = {}
 tasks: set["asyncio.Task[None]"] = set()
+output = threading.Lock()
 
 
 def arguments(given: dict[str, Any], **converters: Callable[[Any], Any]) -> dict[str, Any]:
@@ -54,14 +58,25 @@ CONVERTERS = {
 }
 
 
+def camel(fields: Any) -> dict[str, Any]:
+    return {re.sub(r"_(.)", lambda found: found[1].upper(), name): value for name, value in fields.items()}
+
+
+def write(line: object) -> None:
+    with output:
+        print(json.dumps(line), flush=True)
+
+
 def describe(result: Any) -> Any:
+    if isinstance(result, stadion.MatchPage):
+        return {**camel(vars(result)), "matches": [describe(each) for each in result.matches]}
     if not isinstance(result, stadion.Allocation | stadion.Match):
         return result
     fields = dataclasses.asdict(pickle.loads(pickle.dumps(result)))
     for group in ["counters", "lists"] if isinstance(result, stadion.Allocation) else ["counters"]:
         for each in fields[group].values():
             each.update({name: str(value) for name, value in each.items() if name != "values"})
-    return {re.sub(r"_(.)", lambda found: found[1].upper(), name): value for name, value in fields.items()}
+    return camel(fields)
 
 
 def describe_error(error: BaseException, client: object) -> dict[str, object]:
@@ -84,6 +99,42 @@ async def list_matches(client: Any, blocks: bool, request: dict[str, Any]) -> ob
     return {"matches": matches}
 
 
+def load(given: dict[str, Any]) -> Any:
+    if "match" in given:
+        return arguments(given["match"])
+    return json.loads(given.get("json") or json.dumps(dataclasses.asdict(objects[given["stored"]])))
+
+
+async def follow(client: stadion.AllocatorClient, number: int, command: dict[str, Any]) -> None:
+    def send(**event: object) -> None:
+        write({"id": number, "event": event})
+
+    def read() -> Any:
+        file = json.loads(Path(command["file"]).read_text())
+        send(round=True)
+        # A blocking function cannot be interrupted, so it needs a timeout of its own.
+        if file["fault"] == "throws" or (file["fault"] and is_blocking[number]):
+            raise OSError("the database is down")
+        return asyncio.Event().wait() if file["fault"] else [load(each) for each in file["results"]]
+
+    def on_error(error: Exception, about: stadion.MatchName) -> None:
+        send(error=describe_error(error, client), about=camel(about))
+
+    def blocking(cancel: stadion.Cancellation) -> None:
+        for end in client.ended_matches(read, on_error=on_error, cancel=cancel):
+            send(end=describe(end))
+            time.sleep(command["consumeMs"] / 1000)
+
+    if is_blocking[number]:
+        cancellation = stadion.Cancellation()
+        cancellations[number] = cancellation.cancel
+        return await asyncio.to_thread(blocking, cancellation)
+    cancellations[number] = cast("asyncio.Task[None]", asyncio.current_task()).cancel
+    async for end in client.ended_matches_async(read, on_error=on_error):
+        send(end=describe(end))
+        await asyncio.sleep(command["consumeMs"] / 1000)
+
+
 async def run(number: int, op: str, command: dict[str, Any]) -> object:
     if op == "open":
         objects[number] = stadion.AllocatorClient(**arguments(command["options"]))
@@ -94,12 +145,15 @@ async def run(number: int, op: str, command: dict[str, Any]) -> object:
     target, is_blocking[number] = objects[command["of"]], is_blocking[command["of"]]
     if op == "close":
         return target.close()
+    if op == "endedMatches":
+        await follow(target, number, command)
+        return None
     request = arguments({**command["request"], **command.get("match", {})}, **CONVERTERS)
     if op == "listMatches":
         return await list_matches(target, is_blocking[number], request)
     if "stored" in command:
-        request["match"] = json.loads(json.dumps(dataclasses.asdict(objects[command["stored"]])))
-    method = {"confirmMatch": "confirm", "getMatch": "get_match", "endMatch": "end_match"}.get(op, op)
+        request["match"] = load(command)
+    method = "confirm" if op == "confirmMatch" else re.sub(r"[A-Z]", lambda found: f"_{found[0].lower()}", op)
     if is_blocking[number]:
         cancellation = stadion.Cancellation()
         cancellations[number] = cancellation.cancel
@@ -116,7 +170,7 @@ async def serve(command: dict[str, Any]) -> None:
         reply = {"result": await run(command["id"], command["op"], command)}
     except BaseException as error:
         reply = {"error": describe_error(error, objects.get(command.get("of", 0)))}
-    print(json.dumps({"id": command["id"], **reply}), flush=True)
+    write({"id": command["id"], **reply})
 
 
 async def main() -> None:
