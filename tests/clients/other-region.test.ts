@@ -4,6 +4,7 @@ import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { AllocatorClient } from "../../clients/node/src/index.ts";
 import { Cluster, MTLS } from "./clusters.ts";
+import { countOnlyRunningTime } from "./running-time.ts";
 
 const match = { fleet: "arena", matchId: "m" };
 const fail = () => Promise.reject(refusal("ServiceUnavailable", "UNAVAILABLE", "busy"));
@@ -11,6 +12,7 @@ const hang: ServeMatches = (_method, _request, { signal }) => aborted(signal).th
 
 /** The match runs in `eu`. `faults` then respond in place of its match service, one to each call. */
 async function repeatInUs(faults: ServeMatches[]) {
+  countOnlyRunningTime();
   const [hub, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open("us-1")];
   const pending: ServeMatches[] = [];
   const matches: ServeMatches = (...call) => (pending.shift() ?? eu.api.matches)(...call);
