@@ -1,6 +1,6 @@
 /**
  * A matchmaker that pairs players in arrival order. docs/guides/matchmaking.md walks through it.
- * Run any number of replicas. They share nothing, because Stadion finds a match by its ID.
+ * It prints each match that it closes, and whether the players get a refund. Replicas share the SQLite file in DATABASE.
  *
  *   POST /join?player=NAME              responds when the match has a game server
  *   POST /confirm?match=ID&server=NAME  a player has reached that server
@@ -14,23 +14,36 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 // In your own project, import from "@stadion/client".
 import {
+  type Allocation,
   AllocatorClient,
   MatchNotFoundError,
   NoServerError,
   ServerEndedError,
-  UnavailableError,
 } from "../../clients/node/src/index.ts";
+import { Store, type Stored } from "./store.ts";
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", TOKEN_FILE, CA_FILE, FLEET = "duel", PORT = "8001" } = process.env;
+/** After a match has lost its server, its players have GRACE_SECONDS to ask for another. */
+const { DATABASE = ":memory:", GRACE_SECONDS = "15" } = process.env;
 const PLAYERS_PER_MATCH = 2;
+/** Longer than an allocation can take. */
+const REPLACEMENT_MS = 45_000;
 
 type Reply = readonly [status: number, body: object];
 
 const stadion = new AllocatorClient({ url: ALLOCATOR_URL.split(","), tokenFile: TOKEN_FILE, caFile: CA_FILE });
+const store = new Store(DATABASE);
 let lobby = new Map<ServerResponse, string>();
 
-async function findServer(matchId: string, replaces: string[], players?: string[]): Promise<Reply> {
-  const server = await stadion.allocate({
+const UNKNOWN: Reply = [404, { error: "no match has that ID" }];
+
+const directTo = ({ matchId, name, address, port }: Stored, players?: string[]): Reply => [
+  200,
+  { match: matchId, players, server: name, address, port },
+];
+
+function findServer(matchId: string, replaces: string[]): Promise<Allocation> {
+  return stadion.allocate({
     fleet: FLEET,
     matchId,
     replaces,
@@ -39,15 +52,19 @@ async function findServer(matchId: string, replaces: string[], players?: string[
     // If no player arrives, nobody confirms the match and the server is replaced.
     claimTimeoutSeconds: 60,
   });
-  const { name, address, port } = server;
-  return [200, { match: matchId, players, server: name, address, port }];
+}
+
+async function start(players: string[]): Promise<Reply> {
+  const server = await findServer(randomUUID(), []);
+  store.add(server);
+  return directTo(server, players);
 }
 
 /** The client has already retried whatever was worth it. */
 function explain(error: unknown): Reply {
   if (error instanceof NoServerError) return [503, { error: "all game servers are busy" }];
   if (error instanceof ServerEndedError) return [410, { error: "the game server has ended" }];
-  if (error instanceof MatchNotFoundError) return [404, { error: "no match has that ID" }];
+  if (error instanceof MatchNotFoundError) return UNKNOWN;
   console.error(error);
   return [502, { error: "matchmaking is unavailable" }];
 }
@@ -61,7 +78,7 @@ function join(response: ServerResponse, player: string): void {
   lobby.set(response, player);
   response.once("close", () => lobby.delete(response));
   if (lobby.size < PLAYERS_PER_MATCH) return;
-  const reply = findServer(randomUUID(), [], [...lobby.values()]).catch(explain);
+  const reply = start([...lobby.values()]).catch(explain);
   for (const member of lobby.keys()) void respond(member, reply);
   lobby = new Map();
 }
@@ -74,23 +91,38 @@ async function browse(): Promise<Reply> {
   return [200, { matches }];
 }
 
-async function replace(matchId: string, servers: string[]): Promise<Reply> {
-  // The server may have been lost with its whole region. The ID cannot be checked then, and the players still need a game.
-  const found = await stadion
-    .getMatch({ fleet: FLEET, matchId }, { timeoutMs: 2000 })
-    .catch((error: unknown) => (error instanceof UnavailableError ? undefined : Promise.reject(error)));
-  return found?.endReason === "MatchEnded" ? [410, { error: "the match was ended" }] : findServer(matchId, servers);
+/** Players only ever get the stored server, and only while the match is open. So nobody who plays on is refunded. */
+async function replace(lost: Stored, matchId: string, servers: string[]): Promise<Reply> {
+  if (servers.includes(lost.name) && store.keep(lost, REPLACEMENT_MS))
+    store.swap(lost, await findServer(matchId, servers));
+  const current = store.get(matchId);
+  return current?.isOpen ? directTo(current.result) : [410, { error: "the match is over" }];
 }
 
 async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
   const match = { fleet: FLEET, matchId };
+  const stored = store.get(matchId)?.result;
+  if (!stored) return UNKNOWN;
+  if (route === "POST /replace") return replace(stored, matchId, servers);
   // A confirmation that names its server stops at the first cluster that has it.
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
-  if (route === "POST /end") return [200, { result: await stadion.endMatch(match) }];
-  if (route === "POST /replace") return replace(matchId, servers);
-  const { state, name, address, port, endReason } = await stadion.getMatch(match);
-  if (state === "Ended") return [410, { error: `the match has ended: ${endReason}` }];
-  return [200, { match: matchId, server: name, address, port }];
+  if (route === "POST /end") {
+    const result = await stadion.endMatch(match);
+    store.complete(matchId);
+    return [200, { result }];
+  }
+  const { state, endReason } = await stadion.getMatch(stored);
+  return state === "Ended" ? [410, { error: `the match has ended: ${endReason}` }] : directTo(stored);
+}
+
+/** An end repeats until its match is closed, so a restart loses none. */
+async function closeEndedMatches(): Promise<void> {
+  for await (const end of stadion.endedMatches(() => store.openMatches())) {
+    const graceMs = end.outcome === "Completed" ? 0 : Number(GRACE_SECONDS) * 1000;
+    // An unknown outcome is usually a normal end.
+    const refund = end.outcome !== "Completed" && end.outcome !== "Unknown";
+    if (store.close(end, graceMs)) console.log(`match ${end.matchId}: ${end.outcome}${refund ? ", refunded" : ""}`);
+  }
 }
 
 const listener = createServer((request, response) => {
@@ -112,3 +144,5 @@ const listener = createServer((request, response) => {
 listener.listen(Number(PORT), "127.0.0.1", () => {
   console.log(`listening on http://127.0.0.1:${(listener.address() as AddressInfo).port}`);
 });
+// It fails if the token lacks the permission `read`. Players can still be matched then.
+closeEndedMatches().catch(console.error);

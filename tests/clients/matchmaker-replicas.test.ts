@@ -1,7 +1,10 @@
 /** Two replicas of the example matchmaker, which are killed at random while players use them. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
 import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
@@ -19,15 +22,55 @@ interface Reply {
   readonly matches: readonly { readonly server: string }[];
 }
 
-test("no match is lost, doubled or ended by mistake when a matchmaker is killed", { tags: "slow" }, async () => {
-  const random = seededRandom(1);
-  const cluster = await Cluster.open(...names(3 * ROUNDS * MATCHES_PER_ROUND));
-  const env = { ALLOCATOR_URL: await cluster.serve(), FLEET: "arena", PORT: "0" };
+/** Returns a function that starts a replica. `printed` has the output of all. */
+function matchmakers(url: string, more: Record<string, string> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "stadion-matchmaker-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const env = { ALLOCATOR_URL: url, FLEET: "arena", PORT: "0", DATABASE: join(folder, "matches.db"), ...more };
+  const printed: string[] = [];
   const start = async () => {
     const child = spawn(process.execPath, [PROGRAM], { env, stdio: ["ignore", "pipe", "inherit"] });
     onTestFinished(() => void child.kill());
-    return { child, url: /http\S+/.exec(String(await once(child.stdout, "data")))?.[0] };
+    const lines = createInterface(child.stdout).on("line", (line) => line.startsWith("match") && printed.push(line));
+    return { child, url: /http\S+/.exec(String(await once(lines, "line")))?.[0] };
   };
+  return { start, printed };
+}
+
+test("players who get another server are not refunded, and the others are, once", { tags: "slow" }, async () => {
+  const cluster = await Cluster.open("a", "b", "c");
+  const { start, printed } = matchmakers(await cluster.serve(), { GRACE_SECONDS: "1" });
+  const [first, second] = [await start(), await start()];
+  const post = async ({ url }: typeof first, path: string): Promise<Reply> => {
+    const response = await fetch(url + path, { method: "POST" });
+    return { status: response.status, ...((await response.json()) as object) } as Reply;
+  };
+  const pair = async () => (await Promise.all([post(first, "/join?player=a"), post(first, "/join?player=b")]))[0];
+  const [goesOn, givesUp, completes] = [await pair(), await pair(), await pair()];
+  // The fleet is empty, so the replacement outlasts the time that players have to ask for one.
+  const replacement = post(second, `/replace?match=${goesOn.match}&server=${goesOn.server}`);
+  await expect.poll(() => cluster.waiting, POLL).toBe(1);
+  for (const { server } of [goesOn, givesUp]) await cluster.crash(server);
+  const closed = [`match ${givesUp.match}: Failed, refunded`];
+  await expect.poll(() => printed, POLL).toEqual(closed);
+  await cluster.add("d");
+  expect(await replacement).toMatchObject({ status: 200, server: "d" });
+  expect(await post(first, `/replace?match=${goesOn.match}&server=${goesOn.server}`)).toMatchObject({ server: "d" });
+  expect(await post(first, `/replace?match=${givesUp.match}&server=${givesUp.server}`)).toMatchObject({ status: 410 });
+
+  for (const { child } of [first, second]) child.kill("SIGKILL");
+  await cluster.finish(completes.server);
+  await start();
+  closed.push(`match ${completes.match}: Completed`);
+  await expect.poll(() => printed, POLL).toEqual(closed);
+  await cluster.finish("d");
+  await expect.poll(() => printed, POLL).toEqual([...closed, `match ${goesOn.match}: Completed`]);
+});
+
+test("no match is lost, doubled or ended by mistake when a matchmaker is killed", { tags: "slow" }, async () => {
+  const random = seededRandom(1);
+  const cluster = await Cluster.open(...names(3 * ROUNDS * MATCHES_PER_ROUND));
+  const { start } = matchmakers(await cluster.serve());
   let replicas = [await start(), await start()];
   let [untilKill, cut] = [0, 0];
   const kill = (): void => {

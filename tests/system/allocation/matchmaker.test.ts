@@ -48,7 +48,7 @@ test("two players get the same running server from a fleet at zero", async () =>
 test("the players of a match that lost its server get the same new one", async () => {
   await using matchmaker = await startExample();
   const [lost] = await matchmaker.postAll("/join?player=p1", "/join?player=p2");
-  await askUdp(lost!, "EXIT");
+  await cluster.delete("gameserver", lost!.server);
   const path = `/replace?match=${lost!.match}&server=${lost!.server}`;
   const [first, second] = await matchmaker.postAll(path, path);
   expect(first).toEqual(second);

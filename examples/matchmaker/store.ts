@@ -1,0 +1,66 @@
+/** The matchmaker's database. Each change is one statement, so replicas can share it. */
+import { DatabaseSync } from "node:sqlite";
+import type { Allocation, EndedMatch } from "../../clients/node/src/index.ts";
+
+export type Stored = Omit<Allocation, "confirm">;
+
+export class Store {
+  readonly #db: DatabaseSync;
+
+  constructor(file: string) {
+    this.#db = new DatabaseSync(file, { timeout: 10_000 });
+    // A match is open until it has an outcome. It does not get one before keepUntil, because its players may go on elsewhere.
+    this.#db.exec(`
+      CREATE TABLE IF NOT EXISTS matches (id TEXT PRIMARY KEY, result TEXT NOT NULL, keepUntil INTEGER, outcome TEXT);
+      CREATE INDEX IF NOT EXISTS open ON matches (id) WHERE outcome IS NULL`);
+  }
+
+  add(result: Allocation): void {
+    this.#change("INSERT INTO matches (id, result) VALUES (?, ?)", result.matchId ?? "", JSON.stringify(result));
+  }
+
+  get(id: string): { readonly result: Stored; readonly isOpen: boolean } | undefined {
+    const row = this.#db.prepare("SELECT result, outcome FROM matches WHERE id = ?").get(id);
+    return row && { result: JSON.parse(String(row.result)), isOpen: row.outcome === null };
+  }
+
+  openMatches(): Stored[] {
+    const rows = this.#db.prepare("SELECT result FROM matches WHERE outcome IS NULL").all();
+    return rows.map(({ result }) => JSON.parse(String(result)));
+  }
+
+  /** Keeps the match open while its server is being replaced. False if it is closed, or already has another server. */
+  keep(lost: Stored, ms: number): boolean {
+    return this.#changeOpen(lost, "keepUntil = ?", Date.now() + ms);
+  }
+
+  /** Does nothing if the match is closed, or already has another server. */
+  swap(lost: Stored, result: Allocation): void {
+    this.#changeOpen(lost, "result = ?, keepUntil = NULL", JSON.stringify(result));
+  }
+
+  /** Closes the match once `graceMs` have passed since its end was first reported. True for only one call. */
+  close(end: EndedMatch, graceMs: number): boolean {
+    const now = Date.now();
+    this.#changeOpen(end, "keepUntil = coalesce(keepUntil, ?)", now + graceMs);
+    return this.#change(
+      "UPDATE matches SET outcome = ? WHERE id = ? AND result ->> 'matchUid' = ? AND outcome IS NULL AND keepUntil <= ?",
+      ...[end.outcome, end.matchId, end.matchUid, now],
+    );
+  }
+
+  /** For a match that the matchmaker has ended itself. */
+  complete(id: string): void {
+    this.#change("UPDATE matches SET outcome = 'Completed' WHERE id = ? AND outcome IS NULL", id);
+  }
+
+  /** The match UID keeps the end of a lost server from closing the match on its replacement. */
+  #changeOpen(result: Pick<Stored, "matchId" | "matchUid">, changes: string, value: string | number): boolean {
+    const sql = `UPDATE matches SET ${changes} WHERE id = ? AND result ->> 'matchUid' = ? AND outcome IS NULL`;
+    return this.#change(sql, value, result.matchId ?? "", result.matchUid ?? "");
+  }
+
+  #change(sql: string, ...values: (string | number)[]): boolean {
+    return this.#db.prepare(sql).run(...values).changes > 0;
+  }
+}
