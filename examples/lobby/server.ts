@@ -6,7 +6,7 @@
  *     code=NAME     only joins it
  *     region=NAME   chooses the region
  *     ticket=VALUE  replaces `size` for players who return, once for each
- *     from=SERVER   names the lobby that they return to
+ *     from=SERVER   with match=UID, names the lobby that they return to
  *     lost=SERVER   avoids a server that no longer responds
  */
 import { randomUUID } from "node:crypto";
@@ -14,16 +14,18 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import {
   type AllocateRequest,
-  type Allocation,
   AllocatorClient,
   AllocatorError,
   InvalidRequestError,
+  type Match,
+  MatchNotFoundError,
   NoServerError,
-  type Selector,
+  type Seats,
+  ServerEndedError,
   UnavailableError,
 } from "../../clients/node/src/index.ts";
 
-type Query = Partial<Record<"world" | "code" | "region" | "ticket" | "from" | "lost", string>>;
+type Query = Partial<Record<"world" | "code" | "region" | "from" | "match" | "lost", string>>;
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", ALLOCATOR_TOKEN, ALLOCATOR_CA_FILE } = process.env;
 const { PORT = "8002", HOLD_SECONDS = "60", MULTI_CLUSTER } = process.env;
@@ -33,42 +35,32 @@ const stadion = new AllocatorClient({
   caFile: ALLOCATOR_CA_FILE,
 });
 
-const RUNNING: Selector = { gameServerState: "Allocated" };
-const NEW: Selector = { gameServerState: "Ready" };
-
-function destination({ world, code }: Query): AllocateRequest {
-  if (code !== undefined) return { world: code, selectors: [RUNNING] };
-  if (world !== undefined) return { world, waitSeconds: 5 };
+function destination({ world }: Query): AllocateRequest {
+  if (world !== undefined) return { world };
   // A lobby that is running, or a new one. Named worlds do not match.
-  return { selectors: [RUNNING, NEW], waitSeconds: 5 };
+  return { selectors: [{ gameServerState: "Allocated" }, { gameServerState: "Ready" }] };
 }
 
-/** This is a call of its own, because with a fallback the first region to be asked could seat the player. */
-async function rejoin(request: AllocateRequest, { world, code, ticket, from }: Query): Promise<Allocation | undefined> {
-  if (!ticket || (world ?? code) !== undefined) return undefined;
-  // After a failover or a freeze, a second server can list the ticket.
-  const matchLabels = from ? { "agones.dev/sdk-name": from } : undefined;
-  const selectors: Selector[] = [{ ...RUNNING, matchLabels, lists: { players: { containsValue: ticket } } }];
-  // The game deletes the ticket once it has seen the disconnect.
-  if (from) selectors.push({ ...RUNNING, matchLabels });
-  return stadion.allocate({ ...request, selectors }).catch((error: unknown) => {
-    if (error instanceof NoServerError || error instanceof UnavailableError) return undefined;
+/** Undefined if the players need another lobby. The match UID keeps them out of whatever the server hosts next. */
+async function rejoin({ from, match, lost }: Query, seats: Seats): Promise<Match | undefined> {
+  if (from === undefined || from === lost) return undefined;
+  return stadion.joinMatch({ fleet: "lobby", name: from, matchUid: match }, seats).catch((error: unknown) => {
+    const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
+    if (refusals.some((kind) => error instanceof kind)) return undefined;
     throw error;
   });
 }
 
 async function join(tickets: readonly string[], query: Query): Promise<object> {
-  const request = {
-    fleet: "lobby",
-    multiCluster: MULTI_CLUSTER === "true",
-    region: query.region,
-    replaces: query.lost,
-    seats: { players: tickets, holdSeconds: Number(HOLD_SECONDS) },
-  };
-  const { name, region, address, port } =
-    (await rejoin(request, query)) ?? (await stadion.allocate({ ...request, ...destination(query) }));
+  const seats = { players: tickets, holdSeconds: Number(HOLD_SECONDS) };
+  const where = { fleet: "lobby", region: query.region };
+  const request = { ...where, seats, multiCluster: MULTI_CLUSTER === "true", replaces: query.lost, waitSeconds: 5 };
+  const { name, matchUid, region, address, port } =
+    query.code === undefined
+      ? ((await rejoin(query, seats)) ?? (await stadion.allocate({ ...request, ...destination(query) })))
+      : await stadion.joinMatch({ ...where, world: query.code }, seats);
   // The rest of the result has the other players' tickets.
-  return { name, region, address, port, tickets };
+  return { name, match: matchUid, region, address, port, tickets };
 }
 
 const server = createServer(async (request, response) => {

@@ -29,8 +29,11 @@ const HOLD_SECONDS = 15;
 const MAX_TRIES = 20;
 /** Reasons for which a party asks again. */
 const SHORTAGES = ["NO_SERVER", "WORLD_FULL", "WORLD_UNAVAILABLE"];
+/** Reasons for which a code finds no world, or one that cannot take the party. */
+const CLOSED = ["MATCH_NOT_FOUND", "SERVER_ENDED"];
+const FULL = ["MATCH_FULL", "MATCH_UNAVAILABLE"];
 
-type Query = Partial<Record<"world" | "code" | "region" | "from" | "lost", string>>;
+type Query = Partial<Record<"world" | "code" | "region" | "from" | "match" | "lost", string>>;
 type Response = Partial<Grant> & { readonly reason?: string; readonly error?: string };
 
 interface Evening {
@@ -99,13 +102,13 @@ class Party {
     const query = { code: friends.#world, region: friends.#server?.region };
     const response = await this.#ask(query);
     if (response.name && (await this.#arrive(response as Grant, query.code))) this.#evening.count("joined by code");
-    if (response.reason === "WORLD_NOT_FOUND" && friends.#visits === visits && !friends.#isLost)
+    if (CLOSED.includes(response.reason ?? "") && friends.#visits === visits && !friends.#isLost)
       this.#fault("was told that its friends' world does not exist", response);
   }
 
   async #mistypeCode(): Promise<void> {
     const response = await this.#ask({ code: "4812", region: this.#pick(REGIONS) }, []);
-    if (response.reason !== "WORLD_NOT_FOUND") this.#fault("mistyped a code", response);
+    if (response.reason !== "MATCH_NOT_FOUND") this.#fault("mistyped a code", response);
   }
 
   async #neverArrive(): Promise<void> {
@@ -118,7 +121,7 @@ class Party {
     const [visits, server, world] = [this.#visits, this.#server, this.#world];
     if (!server) return;
     const { players, count } = this.#evening;
-    const query = world ? { world, region: server.region } : { from: server.name };
+    const query = world ? { world, region: server.region } : { from: server.name, match: server.match };
     if (when === "after a drop") {
       this.#leave();
       await this.#pause(this.#pick([0, 100, 500]));
@@ -190,7 +193,7 @@ class Party {
     if (!name) this.#evening.count(reason);
     const isExpected = name
       ? name !== query.lost && region === (query.region ?? region)
-      : SHORTAGES.includes(reason) || (query.code && reason === "WORLD_NOT_FOUND");
+      : (query.code ? [...CLOSED, ...FULL] : SHORTAGES).includes(reason);
     if (!isExpected) this.#fault(`asked for ${parameters}`, response);
     return response;
   }
@@ -243,7 +246,7 @@ export async function playEvening(regions: Regions): Promise<void> {
 
   console.log({ ...counts, "servers killed": players.lost.size });
   expect(players.faults).toEqual([]);
-  const events = ["entered a lobby", "entered a world", "joined by code", "WORLD_NOT_FOUND", "replaced a lost lobby"];
+  const events = ["entered a lobby", "entered a world", "joined by code", "MATCH_NOT_FOUND", "replaced a lost lobby"];
   for (const event of [...events, "returned after a drop", "returned before the game notices"])
     expect(counts[event], event).toBeGreaterThan(0);
   await eventually(

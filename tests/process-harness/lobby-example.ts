@@ -11,6 +11,7 @@ export const LOBBY_EXAMPLE: string = join(import.meta.dirname, "..", "..", "exam
 
 interface Party {
   readonly name: string;
+  readonly match: string;
   readonly address: string;
   readonly port: number;
   readonly tickets: readonly string[];
@@ -79,8 +80,11 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   const two = await ask("size=2");
   expect(await seatsOf(two), "a party that does not fit gets another lobby").toEqual(two.tickets);
   expect(await seatsOf(three)).toEqual(three.tickets);
-  for (const { name } of [two, three])
-    expect(await ask(`ticket=dropped-${requests}&from=${name}`), "a deleted ticket returns").toMatchObject({ name });
+  const returnTo = ({ name, match }: Party) => ask(`ticket=dropped-${requests}&from=${name}&match=${match}`);
+  for (const party of [two, three])
+    expect(await returnTo(party), "a deleted ticket returns").toMatchObject({ name: party.name });
+  expect(await ask("code=castle")).toMatchObject({ reason: "MATCH_FULL" });
+  expect(await ask("code=castel")).toMatchObject({ reason: "MATCH_NOT_FOUND" });
   expect(await ask("world=castle")).toMatchObject({ reason: "WORLD_FULL" });
 
   await cluster.killSdkServer(await serverOf(three));

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 /** The matchmaker's response to a party that got seats. */
 export interface Grant {
   readonly name: string;
+  readonly match: string;
   readonly region: string;
   readonly address: string;
   readonly port: number;
