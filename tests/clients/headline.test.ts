@@ -13,6 +13,7 @@ import { seededRandom } from "#tests/controller-harness/random.ts";
 import { type AllocateRequest, AllocatorClient } from "../../clients/node/src/index.ts";
 import { authority, identity, latencies } from "./clusters.ts";
 import { Region } from "./regions.ts";
+import { countOnlyRunningTime } from "./running-time.ts";
 
 const SEED = Number(process.env.STADION_SEED ?? 1);
 const namespace = "default";
@@ -239,6 +240,7 @@ const INCIDENTS: Record<string, (incident: Incident) => Promise<string | undefin
 };
 
 async function openRegions(topology: Topology): Promise<[Region, ...Region[]]> {
+  countOnlyRunningTime();
   const eu = await Region.open(SEED);
   if (topology === "one cluster") return [eu];
   const us = await Region.open(SEED + 1);
