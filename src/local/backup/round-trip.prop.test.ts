@@ -270,7 +270,7 @@ test.each(ALL)("a restore loses nothing of a data folder with %s", { tags: ["lin
 test("a restore loses nothing of a data folder with several of these", { tags: "linux", timeout }, async () => {
   await roundTrip(ALL.filter((name) => name !== "no mTLS"));
   await roundTrip(["no trusted CA"]);
-  const options = { numRuns: RUNS, unbiased: true, endOnFailure: !process.env.BACKUP_RUNS };
+  const options = { numRuns: RUNS, unbiased: true, endOnFailure: RUNS < 100 };
   await fc.assert(fc.asyncProperty(fc.subarray(ALL), roundTrip), options);
 });
 
