@@ -3,15 +3,14 @@
  * disagree. The judge sees only requests and responses. `ELECTION_RUNS=2000 npm test -- fault-simulation/leader-election` tries more cases.
  */
 import { expect, test } from "vitest";
-import { CONFIG_MAPS, type Lease } from "#api/core/resources.ts";
+import type { Lease } from "#api/core/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
 import { createClient } from "#kube/api-client.ts";
-import type { Client } from "#kube/client.ts";
 import { createLeaderElector } from "#kube/runtime/leader-election.ts";
 import { untilDeposed, WriteFence } from "#kube/runtime/write-fence.ts";
 import { retryingTransport } from "#kube/transport/retrying-transport.ts";
-import { TransportError, type TransportRequest } from "#kube/transport/transport.ts";
+import { type Transport, TransportError, type TransportRequest } from "#kube/transport/transport.ts";
 import type { HttpTransport } from "#kube/transport/transport-http.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
@@ -92,7 +91,7 @@ class Election {
     const { main, leases } = apiTransports(connect, rate, { connections: 2, fence, clock });
     const options = { namespace: "system", name: "lock", identity: clock.name, fence, clock, log };
     const elector = createLeaderElector(createClient(leases), { ...options, random: timeline.random });
-    const running = runGroups([[elector], [this.#controllers(clock, createClient(main))]], clock.stop.signal, log);
+    const running = runGroups([[elector], [this.#controllers(clock, main)]], clock.stop.signal, log);
     // A deposed process takes a while to exit, and its controllers continue meanwhile.
     void untilDeposed(fence, running)
       .catch((error) => error.name === "LeadershipLost" || this.#violate(`${clock.name} failed: ${error}`))
@@ -105,12 +104,13 @@ class Election {
   }
 
   /** Writes at random times, sometimes more than the rate limit and the connections allow. Finishes its writes when it stops. */
-  #controllers(candidate: Candidate, client: Client): Runnable {
+  #controllers(candidate: Candidate, transport: Transport): Runnable {
     const { timeline } = this;
-    const object = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "default", name: "work" } } as const;
+    const request = { method: "PUT", path: "/api/v1/namespaces/default/configmaps/work", body: {} } as const;
     const writes = new Set<Promise<unknown>>();
     const write = () => {
-      const sent: Promise<unknown> = Promise.allSettled([client.update(CONFIG_MAPS, object)]).then(() =>
+      const options = timeline.chance(0.5) ? { signal: new AbortController().signal } : {};
+      const sent: Promise<unknown> = Promise.allSettled([transport.exchange({ ...request, ...options })]).then(() =>
         writes.delete(sent),
       );
       writes.add(sent);

@@ -346,7 +346,7 @@ const holds = (openStore: OpenStore, numRuns: number) =>
       using home = mkdtempDisposableSync(join(PARENT, "stadion-store-"));
       await new Model(home.path, openStore).run(steps);
     }),
-    { numRuns, unbiased: true, endOnFailure: !process.env.STORE_RUNS },
+    { numRuns, unbiased: true, endOnFailure: RUNS < 100 },
   );
 
 const timeout = 60_000 + RUNS * 1000;
