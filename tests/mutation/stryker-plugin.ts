@@ -31,6 +31,7 @@ class WarmVitestRunner {
       experimental: { viteModuleRunner: false, nodeLoader: false },
       include: ["tests/mutation/worker.ts"],
       setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
+      tags: [{ name: "slow", skip: true }, { name: "linux" }, { name: "full" }],
       // Stryker applies its own time limit.
       testTimeout: 0,
       expect: { poll: { timeout: 15_000 } },
