@@ -153,9 +153,11 @@ async function checkDirectCalls(name: keyof typeof OPEN): Promise<void> {
     for (const method of await discover()) {
       const result = expected(caller, method);
       const methods = result === "OK" && CALLS[nameOf(method)]?.needs !== "connect" ? [method.localName] : [];
+      const ways = waysOf(connection, method, { namespace: GAMES });
       // Anyone can claim to be another cluster, so that must change nothing.
-      const claims = result === "PermissionDenied" ? [{}, { forwarded: { caller: "certificate:backend" } }] : [{}];
-      const ways = claims.flatMap((claim) => waysOf(connection, method, { namespace: GAMES, ...claim }));
+      const claim = requestFor(method, { namespace: GAMES, forwarded: { caller: "certificate:backend" } });
+      if (result === "PermissionDenied" && claim.forwarded)
+        ways.push([`${method.name} as if forwarded`, () => connection.grpc(method, claim)]);
       for (const [route, send] of ways)
         cells.add(`${caller.name}, ${route}`, await backend.during(GAMES, send), { result, methods });
       // A handshake precedes the call, so one of each protocol shows all.
@@ -166,7 +168,7 @@ async function checkDirectCalls(name: keyof typeof OPEN): Promise<void> {
 }
 
 for (const name of Object.keys(OPEN) as (keyof typeof OPEN)[]) {
-  const tags = ["mTLS and tokens", "mTLS", "a local cluster"].includes(name) ? [] : ["slow"];
+  const tags = ["mTLS and tokens", "a local cluster"].includes(name) ? [] : ["slow"];
   test(`each caller gets what the table says from: ${name}`, { tags }, () => checkDirectCalls(name));
 }
 

@@ -1,6 +1,7 @@
 /**
  * Who may make which call, on each listener. It restates docs/reference/security.md and the permissions in
  * docs/reference/matches.md, and imports none of the product's rules. The tests discover the routes, so a new one needs a row.
+ * Ping, health and metrics on Kubernetes have no rows, because they serve everyone and change nothing.
  */
 
 /** `connect` is what every authenticated caller has. */

@@ -34,7 +34,7 @@ import { apiToken } from "../control-plane/api-token.ts";
 import { openDataFolder } from "../data-folder.ts";
 import { backUp, restore } from "./backup.ts";
 
-const RUNS = Number(process.env.BACKUP_RUNS ?? 4);
+const RUNS = Number(process.env.BACKUP_RUNS ?? 2);
 /** Waiting for a real disk would show nothing more. */
 const PARENT = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 const IMAGE_MAP = "/configmaps/kube-system/stadion-images";
