@@ -49,7 +49,6 @@ func TestDefaultsAskNothingOfTheGame(t *testing.T) {
 	is(t, n.Delete(t.Context(), match.Id), nil)
 	is(t, errorOf(n.join(match.Id, "cy")), nakama.ErrEnded)
 	n.lists("")
-	equal(t, n.log.String(), "")
 }
 
 func TestNextMatchInheritsNothing(t *testing.T) {

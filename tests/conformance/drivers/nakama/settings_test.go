@@ -52,8 +52,8 @@ func TestMalformedSettingIsNamed(t *testing.T) {
 	}
 }
 
+// It runs alone, because the check gives up on an allocator that the other tests keep busy.
 func TestRefusedSettingIsLogged(t *testing.T) {
-	t.Parallel()
 	for name, settings := range map[string]env{
 		"check STADION_FLEET":         {"STADION_FLEET": "missing"},
 		"STADION_NAMESPACE":           {"STADION_NAMESPACE": "missing"},
