@@ -9,6 +9,7 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onPath } from "#tests/process-harness/on-path.ts";
+import { processesOf } from "#tests/process-harness/processes.ts";
 import { Program, run } from "#tests/process-harness/program.ts";
 import { NAKAMA_EXAMPLE } from "./nakama.ts";
 import { ROOT } from "./workspace.ts";
@@ -18,7 +19,8 @@ assert.deepEqual(Object.keys(networkInterfaces()), ["lo"]);
 
 const [parent = "", nakamaBinary = "", modules = "", agonesGame] = process.argv.slice(2);
 const folder = mkdtempSync(join(parent, "n-"));
-const STADION = [join(ROOT, "tools/stadion.mjs"), "--data-dir", join(folder, "d")];
+const DATA_DIR = join(folder, "d");
+const STADION = [join(ROOT, "tools/stadion.mjs"), "--data-dir", DATA_DIR];
 const DATABASE = ["--database.address", "nakama@127.0.0.1:5432/postgres"];
 const NO_TELEMETRY = { env: { NAKAMA_TELEMETRY: "0" }, cwd: folder };
 
@@ -164,6 +166,7 @@ async function playWithDefaults(): Promise<void> {
     const [reply] = await once(socket, "message", { signal: AbortSignal.timeout(30_000) });
     assert.equal(String(reply), `ACK: player ${player}\n`);
   }
+  if (agonesGame) assert(processesOf(DATA_DIR).some(({ command }) => command[0] === agonesGame));
   console.log(`With the defaults, ${agonesGame ?? "the built-in game"} replied to three players:\n${invitations[0]}`);
   assert.doesNotMatch(nakama.out, /"level":"error"/);
 }
