@@ -233,12 +233,12 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     likelyWith: ["follows-ends", "relists"],
   },
   "wrong-outcome": {
-    effect: "a match that a time limit has ended counts as completed",
+    effect: "every Unhealthy server counts as a crash, so a lost node is blamed on the game",
     file: "src/rules/match/decide-match.ts",
-    from: "return storedEndReason(after) ?? (",
-    to: "return (",
+    from: 'reason: "Unhealthy", cause,',
+    to: 'reason: "Unhealthy", cause: "Crashed",',
     breaks: ["an outcome is true or Unknown"],
-    likelyWith: ["follows-ends", "failed-loads"],
+    likelyWith: ["follows-ends", "node-loss"],
   },
   "next-match-join": {
     effect: "a join's write does not check that the server still hosts its match",

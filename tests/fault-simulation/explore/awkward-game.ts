@@ -23,6 +23,7 @@ export const [TICKET, HAS_CLAIM] = ["example.com/ticket", "example.com/has-claim
 /** Every request names its party in this annotation. */
 export const REQUEST = "example.com/request";
 export const LAST_ALLOCATED = "agones.dev/last-allocated";
+export const MATCH_UID = "stadion.dev/match-id";
 /** An allocation sets this label to `true`, and its game sets it back. */
 export const LOCK = "agones.dev/sdk-locked";
 /** The SDK server's documented limit on repeats of a label. */

@@ -130,7 +130,9 @@ class Match {
 
   async run(): Promise<void> {
     const { has, timeline } = this.#context;
-    const isNoShow = this.#sometimes(this.#kind === "private" ? 0.1 : 0.25) || this.#isTrial;
+    // A claim that stays pending shows whether a join has confirmed it.
+    const isOftenLeft = this.#kind !== "private" || (has("joins") && has("claims"));
+    const isNoShow = this.#sometimes(isOftenLeft ? 0.25 : 0.1) || this.#isTrial;
     const lost: string[] = [];
     this.#guests?.onRequest();
     while (lost.length <= MAX_REPLACEMENTS) {

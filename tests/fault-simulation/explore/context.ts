@@ -55,10 +55,12 @@ export class Context {
     for (const listener of this.#listeners) listener(entry);
   };
 
-  /** Calls `listener` with each new entry while the traffic lasts, so that a fault can strike at the worst moment. */
-  onEntry(listener: (entry: Entry) => void): void {
+  /** Calls `listener` with each new entry, so that a fault can strike at the worst moment. The result stops that early. */
+  onEntry(listener: (entry: Entry) => void): () => void {
+    const stop = (): void => void this.#listeners.delete(listener);
     this.#listeners.add(listener);
-    this.timeline.after(TRAFFIC_MS, () => this.#listeners.delete(listener));
+    this.timeline.after(TRAFFIC_MS, stop);
+    return stop;
   }
 
   clusterOf(server: string): Simulation | undefined {

@@ -2,7 +2,7 @@
 import type { AllocateRequest, Allocation, MatchName } from "../../../clients/node/src/index.ts";
 import type { EntryOf } from "../judge/history.ts";
 import type { Dice } from "../timeline.ts";
-import { LAST_ALLOCATED } from "./awkward-game.ts";
+import { MATCH_UID } from "./awkward-game.ts";
 import { type Backend, recordCall } from "./backend.ts";
 import type { Backends } from "./backends.ts";
 import { type Context, FLEET } from "./context.ts";
@@ -67,25 +67,47 @@ export class Guests {
   /** Asks while the game calls `Ready()` or shuts down, or once its server has another match. */
   onFinish(result: Allocation): void {
     if (!this.#context.has("late-joins")) return;
-    if (this.#dice.chance(0.4)) this.#send(this.#dice.around(this.#dice.pick([30, 500])), { result });
-    else if (this.#context.has("reuse", "ready-again")) this.#visits.push(this.#chaseNextMatch(result));
+    if (this.#dice.chance(0.3)) this.#send(this.#dice.around(this.#dice.pick([30, 500])), { result });
+    if (this.#context.has("reuse", "ready-again")) this.#awaitEnd(result);
   }
 
   async leave(): Promise<void> {
     await Promise.all(this.#visits);
   }
 
+  /** Waits for the game to end the match in a way that keeps its server. Guests may still be playing. */
+  #awaitEnd(result: Allocation): void {
+    const { has, home } = this.#context;
+    const game = this.#context.podOf(result.name)?.game;
+    const stop = this.#context.onEntry(({ type, server }) => {
+      if (server !== result.name || type !== (has("reuse") ? "quit" : "closed")) return;
+      stop();
+      if (this.#context.hasTraffic && game?.process.killed.aborted === false) home.supervise("guests", this.#chaseNextMatch(result));
+    });
+  }
+
   async #chaseNextMatch(result: Allocation): Promise<void> {
     const context = this.#context;
-    const stored = () => context.podOf(result.name)?.record.stored;
-    const [state, stamp] = [() => stored()?.status?.state, () => stored()?.metadata.annotations?.[LAST_ALLOCATED]];
+    const { record } = context.podOf(result.name) ?? {};
     const isStale = context.has("stale-joins") && this.#stallAllocator(result.name);
-    const last = stamp();
-    if (!(await context.waitUntil(NEXT_MATCH_MS / 2, () => state() !== "Allocated", 100))) return;
-    const hostsOther = (): boolean => state() === "Allocated" && stamp() !== last;
-    if (!(await context.waitUntil(NEXT_MATCH_MS / 2, hostsOther, 100))) return;
+    const deadline = context.timeline.now + NEXT_MATCH_MS;
+    const reaches = (...states: unknown[]): Promise<boolean> =>
+      context.waitUntil(
+        deadline - context.timeline.now,
+        () => {
+          const { metadata, status } = record?.stored ?? {};
+          return states.includes(status?.state) && metadata?.annotations?.[MATCH_UID] !== result.matchUid;
+        },
+        50,
+      );
+    if (isStale && (await reaches("Ready", "Allocated"))) {
+      await context.timeline.sleep(300);
+      for (let party = 0; party < 3; party++)
+        context.home.supervise("a party", this.#backends.serveParty(false, { kind: "private" }));
+    }
     // A load balancer chooses the replica.
-    await Promise.all(Array.from({ length: isStale ? 3 : 1 }, () => this.#join({ result })));
+    if (await reaches("Allocated"))
+      await Promise.all(Array.from({ length: isStale ? 3 : 1 }, () => this.#join({ result, isNoShow: true })));
   }
 
   /** One replica goes on showing the match that is about to end. */
@@ -93,7 +115,7 @@ export class Guests {
     const { timeline, clusters, record, hasTraffic } = this.#context;
     const [region, cluster] = clusters.entries().find(([, { games }]) => games.has(server)) ?? [];
     const link = cluster?.allocators[0]?.link;
-    if (!region || !link || !hasTraffic || link.stalledUntil > timeline.now - 10_000) return false;
+    if (!region || !link || !hasTraffic || timeline.now < link.stalledUntil + NEXT_MATCH_MS) return false;
     link.stalledUntil = timeline.now + NEXT_MATCH_MS;
     record({ type: "fault", fault: "stalls", region, impairs: ["allocator"], until: link.stalledUntil });
     return true;

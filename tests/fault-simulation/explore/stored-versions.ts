@@ -5,7 +5,7 @@ import type { Settings } from "../judge/history.ts";
 import { INITIAL_SCORE } from "../records.ts";
 import { countOf, stateOf } from "../server-oracle.ts";
 import type { Workload } from "../simulation.ts";
-import { LAST_ALLOCATED, LOCK, REQUEST, TICKET } from "./awkward-game.ts";
+import { LAST_ALLOCATED, LOCK, MATCH_UID, REQUEST, TICKET } from "./awkward-game.ts";
 import type { Context } from "./context.ts";
 
 function valuesOf(server: GameServer | undefined): Settings {
@@ -33,7 +33,7 @@ export function recordVersions({ record }: Context, region: string): Workload["o
       build: stored && versionOf(stored),
       request,
       allocation,
-      uid: stored?.metadata.annotations?.["stadion.dev/match-id"],
+      uid: stored?.metadata.annotations?.[MATCH_UID],
       seats: stored?.status?.lists?.players?.values ?? [],
       values: valuesOf(stored),
     };

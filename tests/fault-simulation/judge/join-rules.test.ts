@@ -125,11 +125,14 @@ const EXAMPLES: Record<keyof typeof JOIN_RULES, { readonly wrong: Histories; rea
     },
   },
   "a join confirms no claim": {
-    wrong: { "a server that nobody reaches and that stays": [running(claim), joined, expired, later] },
+    wrong: {
+      "a server that nobody reaches and that stays": [running(claim), joined, expired, later],
+      "one that stays long after an outage": [running(claim), joined, expired, impaired("controller"), later],
+    },
     right: {
       "a timeout after the hold": [running(claim), joined, timeout(23), later],
       "guests who arrive": [running(claim), joined, arrival, later],
-      "a controller's outage": [running(claim), joined, expired, impaired("controller"), later],
+      "a controller's outage": [running(claim), joined, expired, impaired("controller"), timeout(65), later],
     },
   },
   "a claim covers a join's seats, and does not start again": {

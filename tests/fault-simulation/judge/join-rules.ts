@@ -182,13 +182,13 @@ function confirmedClaim({ match }: Seating, facts: Facts): Finding {
     return limitMs && since < endOf(match) ? at + limitMs : [];
   });
   // Clocks differ, and the controller first asks the SDK server.
-  const due = Math.max(versions[0].at + claimMs, ...deadlines) + 2 * LAG_MS;
+  let due = Math.max(versions[0].at + claimMs, ...deadlines) + 2 * LAG_MS;
+  const faults = facts.faults(["controller", "sidecar"], { server }, versions[0].at - CLAIM_GRACE_MS, Infinity);
+  for (const { at, until = at } of faults) if (at <= due) due = Math.max(due, until + 2 * CLAIM_GRACE_MS);
   if (due > (facts.history.at(-1)?.at ?? 0) || mayBeConfirmed(match, due, facts)) return undefined;
   return {
     wrong: due < endOf(match),
-    excused:
-      facts.isImpaired(["controller", "sidecar"], { server }, versions[0].at - CLAIM_GRACE_MS, due) ||
-      facts.hasFailed(server, versions[0].at, due),
+    excused: facts.hasFailed(server, versions[0].at, due) || facts.hasLostData(server, versions[0].at, due),
   };
 }
 
