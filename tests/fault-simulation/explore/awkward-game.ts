@@ -63,6 +63,7 @@ export class AwkwardGame implements GameProcess {
   readonly #parties = new Set<Party>();
   /** The tickets, seats and world that it has been shown for this match. */
   readonly #invited = new Set<string | undefined>();
+  readonly #left = new Set<string>();
   #phase: "loading" | "open" | "between" | "frozen" | "stopping" = "loading";
   #round = 1;
   #hasBegun = false;
@@ -221,7 +222,10 @@ export class AwkwardGame implements GameProcess {
   }
 
   async leave(party: Party): Promise<void> {
-    for (const seat of party.seats) await this.#sdk.changeSeat("LeaveSeat", seat);
+    for (const seat of party.seats) {
+      await this.#sdk.changeSeat("LeaveSeat", seat);
+      this.#left.add(seat);
+    }
     await this.#sdk.addToScore();
     if (this.#parties.delete(party)) await this.#quitIfEmpty();
   }
@@ -324,7 +328,10 @@ export class AwkwardGame implements GameProcess {
     const { has, record, timeline } = this.#context;
     if (this.#phase !== "open" || this.hasPlayers) return;
     record({ type: "quit", ...this.#names });
-    const hasSeats = (this.#seen?.status?.lists.players?.values.length ?? 0) > 0;
+    // Its watch may still show those who have just left. A game that waits for it rarely gets to call Ready() again.
+    const hasSeats = this.#seen?.status?.lists.players?.values.some(
+      (seat) => !has("late-joins") || !this.#left.has(seat),
+    );
     if (has("ready-again") && !hasSeats && timeline.chance(0.7)) return this.#readyAgain();
     if (has("director") && timeline.chance(0.2)) return this.#awaitDirector();
     this.#phase = "stopping";

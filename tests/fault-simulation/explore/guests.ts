@@ -82,7 +82,8 @@ export class Guests {
     const stop = this.#context.onEntry(({ type, server }) => {
       if (server !== result.name || type !== (has("reuse") ? "quit" : "closed")) return;
       stop();
-      if (this.#context.hasTraffic && game?.process.killed.aborted === false) home.supervise("guests", this.#chaseNextMatch(result));
+      if (this.#context.hasTraffic && game?.process.killed.aborted === false)
+        home.supervise("guests", this.#chaseNextMatch(result));
     });
   }
 

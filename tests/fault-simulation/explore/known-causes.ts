@@ -61,21 +61,6 @@ export const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"faul
     ({ at, until = at }) => until - at >= 8000 && until <= time && time < until + LONGEST_ELECTION_MS,
   );
 
-/** Whether each value that the sidecar has just erased was reset by a call that waited, after a restart, for an API outage to end. */
-export function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence): boolean {
-  const [old, next] = select(ofServer, "stored").slice(-2);
-  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
-  if (!old || next?.by !== "sidecar" || !taken) return false;
-  const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: server });
-  const outages = apiOutages(facts).filter(({ region }) => region === taken.region);
-  const resets = select(between(ofServer, taken.at, next.at), "asked", { call: "Set" }).filter(
-    ({ since }) =>
-      since < taken.at &&
-      outages.some(({ at, until = at }) => since < until && between(kills, at - LAG_MS, since).length > 0),
-  );
-  return explainsErasure(resets, old, next);
-}
-
 /**
  * The hold and the arrival for a seat that its player left before the sidecar's next write.
  * A seat that then stayed longer than a new hold would is another failure.

@@ -123,15 +123,6 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ killedAt: 5 }, { isSet: false }, { key: "teams" }],
   },
-  "initial values that wait for a restarted sidecar's first read erase an allocation's": {
-    history: ({ outageEnd = 9, isKilled = true }) => [
-      outage("eu", 4, outageEnd),
-      isKilled && ofSidecar("sidecar-kills", 5),
-      asked("Set", "rooms", 6, 11),
-      erased,
-    ],
-    misses: [{ outageEnd: 5 }, { isKilled: false }],
-  },
   "a seat stays held if its player comes and goes before the sidecar sees the hold": {
     history: ({ cutAt = 9 }) => [ofSidecar("partition", cutAt, 30), keptSeat(11.1)],
     misses: [{ cutAt: 12 }],

@@ -21,7 +21,6 @@ import {
   wasLeftBeforeArrivalWasStored,
   wasLeftBeforeHoldWasSeen,
   wasResetAfterReady,
-  wasResetByWaitingCall,
   wasSplitByEndedSpare,
   wasSplitByFullRegion,
   wasSplitInApiOutage,
@@ -54,12 +53,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a match keeps what its allocation has set"],
     features: ["launch", "initial-values", "sidecar-kills"],
     shows: wasKilledBeforeFirstSave,
-  },
-  {
-    name: "initial values that wait for a restarted sidecar's first read erase an allocation's",
-    rules: ["a match keeps what its allocation has set"],
-    features: ["counters", "sidecar-kills"],
-    shows: wasResetByWaitingCall,
   },
   {
     name: "a seat stays held if its player comes and goes before the sidecar sees the hold",

@@ -135,8 +135,12 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
       ],
     },
   },
-  "an outcome is Unknown only if a replica has forgotten it": {
+  "an outcome is Unknown only if no replica can know it": {
     wrong: {
+      "a crash after the server was Ready again": [
+        [playing(), stored("sidecar", "RequestReady", 19.9), stored("controller", "Ready", 19.95)],
+        [unhealthy, told("Unknown", 20.5)],
+      ],
       "lost responses": [playing(), completed, outage("network", 19, 25), told("Unknown", 25)],
       "an earlier restart": [
         playing(),
@@ -146,6 +150,12 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
       ],
     },
     right: {
+      "a crash just after Ready()": [
+        playing(),
+        stored("sidecar", "RequestReady", 19.9),
+        unhealthy,
+        told("Unknown", 20.5),
+      ],
       "a restart": [playing(), completed, outage("network", 20.1, 20.1, { forgetsEnds: true }), told("Unknown", 22)],
       "eight later ends on its server": [
         [playing(), outage("backend", 19, 30), told("Unknown", 30)],

@@ -67,8 +67,6 @@ function outcomesOfGame(past: History): string[] {
     ...faults.map((fault) => (isDisruption(fault) ? "Disrupted" : "Failed")),
     ...(select(past, "hung").length > 0 ? ["Failed"] : []),
     ...(last?.type === "quit" ? ["Completed"] : []),
-    // Nobody came, so the allocation may have been abandoned.
-    ...(last?.type === "quit" && select(past, "joined").length === 0 ? ["Cancelled"] : []),
   ];
 }
 
@@ -107,9 +105,12 @@ function needlessUnknown(told: Told, facts: Facts): Finding {
   const end = matchOf(told, facts)?.end;
   if (!end || at < end.at) return undefined;
   const laterEnds = facts.hosted(server).filter((each) => end.at < endOf(each) && endOf(each) <= at);
+  // A Ready() that the controller never accepts may have come from a process that was restarted after a crash.
+  const next = facts.versions(server, at).find((version) => version.at > end.at && version.state !== end.state);
   return {
     wrong: outcome === "Unknown",
     excused:
+      (end.state === "RequestReady" && next?.state === "Unhealthy") ||
       laterEnds.length >= REMEMBERED_ENDS ||
       facts.faults(["allocator", "network"], { server }, end.at, at).some(({ forgetsEnds }) => forgetsEnds),
   };
@@ -120,5 +121,5 @@ export const END_RULES = {
   "a backend is told of each end": each("followed", untoldEnd),
   "a backend is told of an end within a second": each("followed", lateEnd),
   "an outcome is true or Unknown": each("told", wrongOutcome),
-  "an outcome is Unknown only if a replica has forgotten it": each("told", needlessUnknown),
+  "an outcome is Unknown only if no replica can know it": each("told", needlessUnknown),
 } satisfies Record<string, Check>;

@@ -412,3 +412,14 @@ test("a blocked release has settled only if no server is starting, and must then
     "each request is served once the faults have stopped",
   ]);
 });
+
+test("a game that begins again finds its confirmation only if its server has stayed Allocated", () => {
+  const own = { ...taken, request: match, allocation: "first" };
+  const join = { ...own, allocation: "second" };
+  const again = { ...began, game: "2", allocation: "second", isConfirmed: true };
+  const ending: Observation[] = [requested, own, began, quit, { ...asked, call: "Ready" }];
+  expect(broken(...ending, join, again)).toEqual([]);
+  expect(broken(...ending, { ...ready, by: "sidecar" }, join, again)).toEqual([
+    "a game inherits nothing from the last match",
+  ]);
+});

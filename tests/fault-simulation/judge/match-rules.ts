@@ -119,6 +119,12 @@ function wasEndedUnseen({ server, state, allocation, at }: EntryOf<"began">, fac
 function inherits(began: EntryOf<"began">, facts: Facts): boolean {
   const { state, isConfirmed, match, at } = began;
   if (state !== "Allocated" && !wasEndedUnseen(began, facts)) return true;
+  // A join has cancelled the game's Ready(), so its match goes on.
+  const [first] =
+    facts.hosted(began.server).find(({ versions }) => versions.some((each) => each.allocation === began.allocation))
+      ?.versions ?? [];
+  const hasBegun = first && select(between(facts.ofServer(began.server), first.at, at), "began", { match }).length > 1;
+  if (hasBegun) return false;
   const request = facts.request(match);
   const confirmations = select(facts.ofMatch(match), "called", { call: "confirm" });
   return Boolean(isConfirmed && request && !request.echoes && !confirmations.some(({ since }) => since <= at));
