@@ -196,6 +196,9 @@ test("apply and undo refuse a link that leads nowhere, and apply's advice works"
   await recordRevision(client, await fleet(), 2);
   renameSync("world", "away");
   expect(await run("rollout undo arena")).toMatchObject({ code: 1, err: expect.stringMatching(/no saves.*--force/) });
+  edit("replicas: 1", "replicas: 0");
+  expect(await apply()).toMatchObject({ code: 0, err: expect.stringMatching(/^Warning: .*no saves/) });
+  expect((await fleet()).spec.replicas).toBe(0);
   edit("arena:2", "arena:3");
   expect(await apply()).toMatchObject({
     code: 1,

@@ -40,7 +40,7 @@ export interface Match {
   readonly state: "Loading" | "Running" | "Ended";
   readonly matchId: string;
   /** The label values of all the match IDs that its server remembers. */
-  readonly matchIdLabels: readonly string[];
+  readonly matchIdLabels?: readonly string[];
   readonly world: string;
   readonly fleet: string;
   readonly gameServerName: string;
@@ -68,9 +68,9 @@ export interface Match {
   readonly endReason: string;
   readonly endedBy: string;
   /** A finer reason, such as `Crashed`. Equal to `endReason` if there is none. */
-  readonly endCause: string;
+  readonly endCause?: string;
   /** Empty until the match has ended and its outcome is final. */
-  readonly outcome: MatchOutcome | "";
+  readonly outcome?: MatchOutcome | "";
 }
 
 export type MatchOutcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | "Unknown";
@@ -95,6 +95,7 @@ export interface EndedMatchesOptions {
 export interface EndedMatch extends Match {
   readonly state: "Ended";
   readonly outcome: MatchOutcome;
+  readonly endCause: string;
   readonly namespace: string;
 }
 

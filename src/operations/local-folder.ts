@@ -95,6 +95,8 @@ interface MapOptions {
   readonly beforeCopy?: () => Promise<void>;
   /** Rejects if the cluster cannot run one image from two folders. `conflict` says which fleet has the other. */
   readonly beforeSecondFolder?: (conflict: string) => Promise<void>;
+  /** All manifests of this command. */
+  readonly batch?: readonly KubeObject[];
   readonly signal?: AbortSignal;
 }
 
@@ -109,7 +111,7 @@ export async function mapLocalFolder(
   const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
   const isCopied = asksForCopy(manifest);
   const images = await loadImages(client);
-  const stated = objectKey({ metadata: { namespace, ...manifest.metadata } });
+  const stated = keyOf(manifest, namespace);
   if (typeof folder !== "string" && !Object.values(images).some(({ fleets }) => fleets?.[stated])) return undefined;
   // A rejected fleet must change no mapping. The caller's own attempt reports the error.
   const preview = await applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch(
@@ -131,17 +133,18 @@ export async function mapLocalFolder(
     warnOfOwnMapping(next, mapped, isCopied, warned);
     return undefined;
   }
-  const file = fileOf(manifest);
-  const cwd = resolve(dirname(file ?? "."), folder);
+  const cwd = folderOf(manifest, folder);
   const problem = problemOf(cwd, command[0]);
   const released = await releasedSnapshot(client, image, mapped, isCopied);
   const running = before && fleetMapping(images, before);
   const target = { image, fleet, isNamed: manifest.metadata.name !== undefined };
   if (isCopied) {
     await options.beforeCopy?.();
-    const inUse = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
+    const used = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
+    // A manifest without a build can only mean the tag's snapshot, unless its fleet has been running that folder.
+    const tagged = released && problem && (!running || sourceFolder(running) !== cwd) ? mapped : undefined;
     const copied = { game, folder: cwd, problem, fleet: before, running };
-    await mapCopy(client, target, copied, inUse, { ...options, dataDir, manifest: file });
+    await mapCopy(client, target, copied, used ?? tagged, { ...options, dataDir, manifest: fileOf(manifest) });
     return image;
   }
   const own = fleetMapping(images, next);
@@ -151,9 +154,10 @@ export async function mapLocalFolder(
   }
   const { build } = await folderMapping(cwd, [...command, ...args], []);
   const mapping = { command: command.slice(0, 1), cwd, appliedBuild: build, fromManifest: true };
-  const { apart, moved } = await assign(client, { ...target, mapping }, options);
+  const joining = fleetsOfFolder(options, cwd);
+  const { apart, moved } = await assign(client, { ...target, mapping, joining }, options);
   const left = before && gameOf(before.spec.template).image === image ? own : apart.size === 0 ? mapped : undefined;
-  warnOfMove({ image, cwd, from: left?.snapshot ? undefined : left?.cwd, moved }, warned);
+  warnOfMove({ image, cwd, from: left?.snapshot ? undefined : left?.cwd, moved, apart }, warned);
   if (running && changedFiles(recordedBuild(own), build).length > 0)
     warned(
       `the files of image ${image} have changed since it was last applied. Give each build its own tag and folder`,
@@ -177,7 +181,12 @@ async function mapCopy(
 ): Promise<void> {
   const taken = await snapshotMapping({ ...copied, released: inUse?.snapshot }, options);
   const mapping = taken?.mapping ?? (inUse && declaredIn(copied.folder, inUse));
-  if (mapping) await assign(client, { ...target, mapping, keep: taken?.keep }, options);
+  const assigned = mapping && (await assign(client, { ...target, mapping, keep: taken?.keep }, options));
+  const [other] = assigned?.apart ?? [];
+  if (other && !inUse)
+    options.warned(
+      `fleet ${other[0]} has other files under image ${target.image}, from ${sourceFolder(other[1])}. This fleet runs those of ${copied.folder}. To share a snapshot, declare the same folder`,
+    );
   const { fleet } = copied;
   const isRetried = inUse && fleet && (!taken || gameOf(fleet.spec.template).image !== target.image);
   const failure = isRetried && (await failedSnapshotWarning(client, fleet, target.image));
@@ -187,13 +196,21 @@ async function mapCopy(
 const declaredIn = (folder: string, { folder: _, ...mapping }: ImageCommand): ImageCommand =>
   sourceFolder(mapping) === folder ? mapping : { ...mapping, folder };
 
-/** Stores the mapping, and its snapshot with `keep`. Rejects with `StadionError` if its fleet would run another's files. */
+interface Change extends Target, Assignment {
+  /** Stores the mapping's snapshot. */
+  readonly keep?: () => Promise<void>;
+  /** The fleets that this command applies from the same folder, so that they do not stay apart. */
+  readonly joining?: ReadonlySet<string>;
+}
+
+/** Stores the mapping. Rejects with `StadionError` if its fleet would run another's files. */
 async function assign(
   client: Client,
-  { isNamed, keep, ...assignment }: Target & Assignment & { readonly keep?: () => Promise<void> },
+  { isNamed, keep, joining, ...assignment }: Change,
   { dryRun, beforeSecondFolder }: MapOptions,
 ): Promise<Assigned> {
-  const assigned = await previewMapping(client, assignment);
+  const preview = await previewMapping(client, assignment);
+  const assigned = { ...preview, apart: new Map([...preview.apart].filter(([fleet]) => !joining?.has(fleet))) };
   const [other] = assigned.apart;
   if (other) {
     const conflict = `fleet ${other[0]} has image ${assignment.image} from ${sourceFolder(other[1])}`;
@@ -236,17 +253,20 @@ function ignoreFolder(fleet: Fleet, { cwd, problem, running, own }: BrokenFolder
   warned(`Fleet "${fleet.metadata.name}": ${LOCAL_FOLDER_ANNOTATION} is ignored, because ${problem}${elsewhere}`);
 }
 
-interface Move {
+interface Move extends Pick<Assigned, "apart" | "moved"> {
   readonly image: string;
   readonly cwd: string;
   /** Where the applied fleet, or else the image, ran until now. */
   readonly from: string | undefined;
-  /** The other fleets that change their folder. */
-  readonly moved: readonly string[];
 }
 
-function warnOfMove({ image, cwd, from = cwd, moved }: Move, warned: Warn): void {
+function warnOfMove({ image, cwd, from = cwd, moved, apart }: Move, warned: Warn): void {
   if (from !== cwd) warned(`new servers of image ${image} start in ${cwd}, instead of ${from}`);
+  const staying = [...apart].filter(([, theirs]) => theirs.cwd === from).map(([fleet]) => fleet);
+  if (staying.length > 0)
+    warned(
+      `fleet ${staying.join(", ")} stays in ${from}. Before you delete that folder, apply that fleet from another`,
+    );
   if (moved.length > 0)
     warned(
       `new servers of fleet ${moved.join(", ")} start in ${cwd} too. To keep a fleet elsewhere, apply it with its own ${LOCAL_FOLDER_ANNOTATION}`,
@@ -258,6 +278,20 @@ function overrides(own: readonly string[], { command, cwd = "." }: ImageCommand)
   const isSame = (word: string, other = ""): boolean => resolve(cwd, word) === resolve(cwd, other);
   const differs = command.some((word, at) => !isSame(word, own[at]) && !(at === 0 && basename(word) === own[0]));
   return differs && !problemOf(cwd, own[0]);
+}
+
+const keyOf = ({ metadata }: KubeObject, namespace: string): string =>
+  objectKey({ metadata: { namespace, ...metadata } });
+
+const folderOf = (manifest: KubeObject, declared: string): string =>
+  resolve(dirname(fileOf(manifest) ?? "."), declared);
+
+function fleetsOfFolder({ batch = [], namespace }: MapOptions, cwd: string): Set<string> {
+  const declares = (manifest: KubeObject): boolean => {
+    const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
+    return isKind(manifest, FLEETS) && typeof folder === "string" && folderOf(manifest, folder) === cwd;
+  };
+  return new Set(batch.filter(declares).map((manifest) => keyOf(manifest, namespace)));
 }
 
 /** Undefined unless the manifest was read from a regular file. */

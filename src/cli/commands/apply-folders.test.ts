@@ -35,7 +35,7 @@ async function setUp(copy: boolean) {
   const place = (id: string) => (id.includes("/") ? id : `default/${id}`).split("/") as [string, string];
   const fleet = (id: string) => client.get(FLEETS, ...place(id));
   let files = 0;
-  const apply = (id: string, folder: string | undefined, { tag = 1, flags = [], metadata }: Choices = {}) => {
+  const write = (id: string, folder: string | undefined, { tag = 1, metadata }: Choices = {}) => {
     const [namespace, name] = place(id);
     const annotations = folder && { "stadion.dev/local-folder": folder, "stadion.dev/local-copy": `${copy}` };
     const containers = [{ name: "game", image: `arena:${tag}`, command: ["./game"] }];
@@ -47,8 +47,10 @@ async function setUp(copy: boolean) {
     };
     const file = at(`${files++}.json`);
     writeFileSync(file, JSON.stringify(manifest));
-    return run(["apply", "-f", file, ...flags]);
+    return file;
   };
+  const apply = (id: string, folder: string | undefined, choices: Choices = {}) =>
+    run(["apply", "-f", write(id, folder, choices), ...(choices.flags ?? [])]);
   /** The builds that the next servers of these fleets would run. */
   const builds = (...ids: string[]) =>
     Promise.all(
@@ -65,7 +67,7 @@ async function setUp(copy: boolean) {
       .map((id) => readFileSync(join(store, id, "game"), "utf8"))
       .sort();
   };
-  return { ...cli, at, build, apply, builds, fleet, collect };
+  return { ...cli, at, build, write, apply, builds, fleet, collect };
 }
 
 describe.for([
@@ -89,6 +91,26 @@ describe.for([
     await apply("plain", undefined);
     expect(await apply("a", "staging")).toMatchObject({ code: 0, err: expect.stringContaining("staging, instead of") });
     expect(await builds("a", "plain")).toEqual(["staging", "staging"]);
+  });
+
+  test("fleets change to another folder together", async () => {
+    const { apply, write, builds, agent } = await setUp(false);
+    agent.running = identity;
+    for (const name of ["a", "test/b"]) await apply(name, "production");
+    const flags = ["-f", write("test/b", "staging")];
+    expect(await apply("a", "staging", { flags })).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining("stays"),
+    });
+    expect(await builds("a", "test/b")).toEqual(["staging", "staging"]);
+  });
+
+  test("a manifest without a build gets the tag's snapshot", async () => {
+    const { apply, builds, agent } = await setUp(true);
+    agent.running = identity;
+    await apply("a", "staging");
+    expect(await apply("b", "missing")).toMatchObject({ code: 0, err: expect.stringMatching(/snapshot of .*staging/) });
+    expect(await builds("b")).toEqual(["staging"]);
   });
 
   test("fleets that declare one folder share a tag's snapshot, also after a move", async () => {
@@ -147,8 +169,12 @@ describe.for([false, true])("a second folder (copied: %s)", (copy) => {
     await apply("a", "production");
     const before = await fleet("a");
     for (let round = 0; round < 2; round++) {
-      for (const id of ["test/a", "b"])
-        expect(await apply(id, "staging")).toMatchObject({ code: 0, err: expect.not.stringContaining("Warning") });
+      for (const id of ["test/a", "b"]) {
+        const { code, err } = await apply(id, "staging");
+        const isSecondSnapshot = copy && round === 0 && id === "test/a";
+        const warnings = isSecondSnapshot ? [expect.stringMatching(/default\/a has other files .*production/)] : [];
+        expect([code, err.match(/^Warning.*/gm) ?? []]).toEqual([0, warnings]);
+      }
       expect(await builds("a", "test/a", "b")).toEqual(["production", "staging", "staging"]);
       expect(await apply("a", "production")).toMatchObject({ code: 0, err: "" });
       expect(await builds("a", "test/a", "b")).toEqual(["production", "staging", "staging"]);
@@ -234,6 +260,22 @@ test("a fleet whose folder is broken is not released with another folder's files
   });
   expect((await apply("c", "production", { tag: 2 })).err).toMatch(/run the files of .*staging$/);
   expect(await builds("b")).toEqual(["staging"]);
+});
+
+test("a copied fleet whose folder is broken is not released with another folder's snapshot", async () => {
+  const { apply, builds, at } = await setUp(true);
+  await apply("a", "production");
+  await apply("b", "staging", { tag: 2 });
+  rmSync(at("production", "game"));
+  expect((await apply("a", "production", { tag: 2 })).code).toBe(1);
+  expect(await builds("a")).toEqual(["production"]);
+});
+
+test("a fleet that leaves a folder names those that stay there", async () => {
+  const { apply, builds } = await setUp(false);
+  for (const name of ["a", "b"]) await apply(name, "production");
+  expect((await apply("a", "staging")).err).toMatch(/fleet default\/b stays in .*production/);
+  expect(await builds("a", "b")).toEqual(["staging", "production"]);
 });
 
 test("a snapshot that cannot be stored is not mapped, and neither is one of a dry run", async () => {

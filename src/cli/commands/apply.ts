@@ -73,6 +73,7 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
     noted,
     beforeCopy: () => requireCopyingAgent(session),
     beforeSecondFolder: (conflict: string) => requireSeparatingAgent(session, conflict),
+    batch: manifests,
     signal: session.interrupted,
   };
   const images = new Set<string>();

@@ -91,7 +91,10 @@ export async function snapshotMapping(
   if (badPath) throw refused(badPath);
   for (const warning of variableWarnings(folder, env)) options.warned(warning);
   const isKept = released && hasSnapshot(options.dataDir, released);
-  if (problem && isKept) return void options.warned(`image ${image} keeps its snapshot, although ${problem}`);
+  if (problem && isKept) {
+    const origin = released.source === folder ? "" : ` of ${released.source}`;
+    return void options.warned(`image ${image} keeps its snapshot${origin}, although ${problem}`);
+  }
   if (problem) throw refused(`cannot copy the build of image ${image}, because ${problem}`);
   const build = await scanBuild(folder, options);
   if (released && released.id !== build.snapshot.id) {
@@ -105,6 +108,7 @@ export async function snapshotMapping(
     fleet,
     running: running?.snapshot,
     withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
+    isUnchanged: running?.snapshot?.id === build.snapshot.id && fleet && gameOf(fleet.spec.template).image === image,
   };
   for (const warning of await checkRelease(build, release)) options.warned(warning);
   // A linked folder may be away while another fleet with this snapshot is applied.

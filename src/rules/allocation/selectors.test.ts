@@ -29,3 +29,17 @@ test("throws SelectorError for an invalid label selector", () => {
   const selector = { matchExpressions: [{ key: "a", operator: "Like" }] };
   expect(() => selectorMatcher(selector, featureGates())(server)).toThrow(SelectorError);
 });
+
+test("beyond its capacity, a server matches only for a value that its list has", () => {
+  const closed = stored({
+    counters: { rooms: { count: 3n, capacity: 0n } },
+    lists: { players: { capacity: 0n, values: ["ann"] } },
+  });
+  const selectors = [
+    { counters: { rooms: { maxCount: 5n } } },
+    { lists: { players: { maxAvailable: 5n } } },
+    { lists: { players: { containsValue: "ann", minAvailable: 1n } } },
+    { lists: { players: { containsValue: "ann" } } },
+  ];
+  expect(selectors.map((each) => selectorMatcher(each, featureGates())(closed))).toEqual([false, false, false, true]);
+});

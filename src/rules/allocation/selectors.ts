@@ -3,7 +3,7 @@
 import type { CounterStatus, ListStatus } from "#api/agones/common.ts";
 import { FLEET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { counterRoom, listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
+import { listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
 import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
@@ -71,17 +71,20 @@ function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelec
 
 function counterMatches(counter: CounterStatus | undefined, wanted: CounterSelector): boolean {
   if (!counter) return false;
+  const { count = 0n, capacity = 0n } = counter;
   return (
-    within(counter.count ?? 0n, wanted.minCount, wanted.maxCount) &&
-    within(counterRoom(counter), wanted.minAvailable, wanted.maxAvailable)
+    within(count, wanted.minCount, wanted.maxCount) &&
+    within(capacity - count, wanted.minAvailable, wanted.maxAvailable)
   );
 }
 
 function listMatches(list: ListStatus | undefined, wanted: ListSelector): boolean {
   if (!list) return false;
-  const { values = [] } = list;
+  const { values = [], capacity = 0n } = list;
+  // A list beyond its capacity matches only for a player who returns to it.
+  const available = wanted.containsValue ? listRoom(list) : capacity - BigInt(values.length);
   return (
-    within(listRoom(list), wanted.minAvailable, wanted.maxAvailable) &&
+    within(available, wanted.minAvailable, wanted.maxAvailable) &&
     (!wanted.containsValue || values.includes(wanted.containsValue))
   );
 }

@@ -55,7 +55,7 @@ export const LOCAL_LIMITS: LimitTables = {
       `Tracked to ${count(fieldSet.MAX_PATH_STEPS)} levels, or paths of ${count(fieldSet.MAX_PATH_CHARS)} characters`,
     ],
     ["Path of the data folder, except on Windows", size(folder.MAX_PATH_BYTES)],
-    ["Backup to restore", `${size(archive.MAX_BYTES)}, ${count(archive.MAX_FILES)} files`],
+    ["Backup", `${size(archive.MAX_BYTES)}, ${count(archive.MAX_FILES)} files`],
     [
       "Clusters of `start()` per machine",
       `${count((ports.LAST + 1 - ports.FIRST) / ports.BLOCK_SIZE)}, with ${count(ports.BLOCK_SIZE - 1)} game ports each`,
