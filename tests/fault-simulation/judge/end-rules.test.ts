@@ -84,6 +84,7 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
   },
   "a backend is told of an end within a second": {
     wrong: {
+      "a long wait for the controller": [playing(), completed, outage("controller", 19, 30), told("Completed", 26.5)],
       "no fault": [playing(), completed, told("Completed", 21.2)],
       "another region's outage": [
         playing(),
@@ -94,6 +95,7 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
       "an outage that began later": [playing(), completed, outage("network", 22, 30), told("Completed", 30)],
     },
     right: {
+      "five seconds for the controller": [playing(), completed, outage("controller", 19, 30), told("Completed", 26)],
       "a prompt end that repeats": [playing(), completed, told("Completed", 21), told("Completed", 22)],
       "a result that was stored late": [playing({}, { at: 25 }), completed, told("Completed", 25.5)],
       "a backend's restart": [

@@ -9,6 +9,10 @@ type Told = EntryOf<"told">;
 
 /** From the write that ends a match to the backend, apart from the simulated network and watch. */
 const PROMPT_MS = 1000;
+/** How long an end is withheld for a controller that might correct it. */
+const CORRECTION_MS = 5000;
+/** What an election adds to the controller's recovery, after a fault that has cost it its lease. */
+const ELECTION_MS = 10_000;
 /** A replica remembers this many ends of one server. */
 const REMEMBERED_ENDS = 8;
 
@@ -53,7 +57,9 @@ function lateEnd(followed: Followed, facts: Facts): Finding {
   const [end, told] = [matchOf(followed, facts)?.end, firstReport(followed, facts)];
   if (!end || !told) return undefined;
   const since = Math.max(end.at, followed.at);
-  const due = since + PROMPT_MS + followed.transitMs;
+  const promptly = since + PROMPT_MS + followed.transitMs;
+  const lacksController = facts.isImpaired(["controller"], { server: followed.server }, since - ELECTION_MS, promptly);
+  const due = promptly + (lacksController ? CORRECTION_MS : 0);
   return { wrong: told.at > due, excused: faultsOnTheWay(followed, since, due, facts).length > 0 };
 }
 
