@@ -293,6 +293,8 @@ class Model {
   /** A clean stop loses nothing, not even volatile writes. */
   async #stop(): Promise<void> {
     const closed = this.#objects.close();
+    const late = this.#objects.write(VOLATILE, "a/late", () => ({}));
+    await assert.rejects(late, /closed/);
     await this.#finishCommits();
     await closed;
     for (const row of this.#rows) row.saved = row.versions.length - 1;
