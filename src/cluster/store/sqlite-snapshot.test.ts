@@ -1,4 +1,4 @@
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync, symlinkSync } from "node:fs";
 import files from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
@@ -29,4 +29,12 @@ test("a copy has every earlier commit, even if a checkpoint comes between its tw
   const { rows } = copy.slice(0, 10);
   copy.close();
   expect(rows.map(({ key }) => key)).toEqual(["/pods/default/a"]);
+});
+
+test("a log that cannot be read fails the copy, instead of leaving its commits out", { tags: "linux" }, async () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), "stadion-store-"));
+  const from = join(home.path, "from");
+  new SqliteDatabase(from).close();
+  symlinkSync("objects.db-wal", join(from, "objects.db-wal"));
+  await expect(snapshotStore(from, join(home.path, "to"))).rejects.toMatchObject({ code: "ELOOP" });
 });
