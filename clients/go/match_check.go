@@ -120,7 +120,7 @@ func (m *matchCheck) ask(ctx context.Context, e *endpoint, matchUIDs []string) (
 	for _, each := range matchUIDs {
 		names[each] = m.results[each][0].Name
 	}
-	a, err := m.call(ctx, "check", map[string]any{"matches": names}, []*endpoint{e})
+	a, err := m.call(ctx, "check", map[string]any{"matches": names, "source": m.source}, []*endpoint{e})
 	if err != nil {
 		return nil, err
 	}

@@ -9,10 +9,10 @@ import (
 const maxNameLength = 255
 
 // place is where results are checked.
-type place struct{ endpoint, namespace, region string }
+type place struct{ endpoint, namespace, region, source string }
 
 func (p place) name() MatchName {
-	return MatchName{Endpoint: p.endpoint, Namespace: p.namespace, Region: p.region}
+	return MatchName{Endpoint: p.endpoint, Namespace: p.namespace, Region: p.region, Source: p.source}
 }
 
 // group has the results that share a place.
@@ -32,7 +32,7 @@ func (c *Client) toGroups(results []MatchName, report func(error, MatchName)) ma
 			report(invalid("the result has no valid Name or MatchUID: a client in another language may have stored it"), r)
 			continue
 		}
-		p := place{r.Endpoint, cmp.Or(r.Namespace, c.namespace), r.Region}
+		p := place{r.Endpoint, cmp.Or(r.Namespace, c.namespace), r.Region, r.Source}
 		if groups[p] == nil {
 			groups[p] = &group{place: p, results: map[string][]MatchName{}}
 		}

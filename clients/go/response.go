@@ -57,7 +57,7 @@ type response struct {
 
 // responseBody is an allocation, or an error's status.
 type responseBody struct {
-	GameServerName, Address, NodeName, Region string
+	GameServerName, Address, NodeName, Region, Source string
 
 	Ports []struct {
 		Name string
@@ -152,7 +152,7 @@ func errorKind(status, code int, message string) error {
 func (b *responseBody) toAllocation(endpoint string) *Allocation {
 	a := &Allocation{
 		Name: b.GameServerName, Address: b.Address, Ports: map[string]int{}, Addresses: b.Addresses,
-		NodeName: b.NodeName, Region: b.Region, Endpoint: endpoint, Replayed: b.Replayed,
+		NodeName: b.NodeName, Region: b.Region, Source: b.Source, Endpoint: endpoint, Replayed: b.Replayed,
 		Labels: b.Metadata.Labels, Annotations: b.Metadata.Annotations, Counters: b.Counters,
 		Lists: map[string]List{}, Loaded: b.Loaded, Fleet: b.Metadata.Labels[fleetLabel], MatchUID: b.Metadata.Annotations["stadion.dev/match-id"],
 	}

@@ -148,6 +148,8 @@ type Allocation struct {
 	NodeName  string
 	// Region is the one that a multi-cluster request chose.
 	Region string
+	// Source is "local", or the address of the other cluster that has the server.
+	Source string
 	// Endpoint is the URL that returned this result.
 	Endpoint    string
 	Labels      map[string]string

@@ -46,7 +46,8 @@ async function rejoin({ from, match, lost }: Query, seats: Seats): Promise<Match
   if (from === undefined || from === lost) return undefined;
   return stadion.joinMatch({ fleet: "lobby", name: from, matchUid: match }, seats).catch((error: unknown) => {
     const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
-    if (refusals.some((kind) => error instanceof kind)) return undefined;
+    const isOlderCluster = error instanceof InvalidRequestError && error.reason === "BAD_POLICY";
+    if (isOlderCluster || refusals.some((kind) => error instanceof kind)) return undefined;
     throw error;
   });
 }

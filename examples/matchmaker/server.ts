@@ -91,7 +91,7 @@ async function browse(): Promise<Reply> {
   return [200, { matches }];
 }
 
-/** Players only ever get the stored server, and only while the match is open. So nobody who plays on is refunded. */
+/** Players only ever get the stored server, and only while the match is open. A report is final, so accept it only from a source that you trust. */
 async function replace(lost: Stored, matchId: string, servers: string[]): Promise<Reply> {
   if (servers.includes(lost.name) && store.keep(lost, REPLACEMENT_MS))
     store.swap(lost, await findServer(matchId, servers));
@@ -108,7 +108,8 @@ async function serveMatch(route: string, matchId: string, servers: string[]): Pr
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") {
     const result = await stadion.endMatch(match);
-    store.complete(matchId);
+    // A match that had crashed keeps its refund.
+    if (result === "Ended") store.complete(matchId);
     return [200, { result }];
   }
   const { state, endReason } = await stadion.getMatch(stored);

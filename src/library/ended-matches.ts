@@ -13,7 +13,7 @@ interface Host {
   call<T>(method: "callMatches", params: { call: string; options: object }): Promise<T>;
 }
 
-type Names = Required<Pick<MatchOptions, "namespace" | "region" | "gameServerName" | "matchUid" | "matchId">>;
+type Names = Required<Omit<OpenMatch, "metadata">>;
 type Report = (error: unknown, about: MatchOptions) => void;
 
 interface CheckResponse {
@@ -66,7 +66,7 @@ export async function* endedMatches(
   }
 }
 
-/** The open matches that can be checked, by namespace and region. */
+/** The open matches that can be checked, by namespace, region and source. */
 async function readGroups(open: OpenMatches, report: Report): Promise<Names[][]> {
   let results: OpenMatch[] = [];
   try {
@@ -76,7 +76,7 @@ async function readGroups(open: OpenMatches, report: Report): Promise<Names[][]>
   }
   const groups = new Map<string, Names[]>();
   for (const names of results.map(namesOf)) {
-    const key = `${names.namespace}/${names.region}`;
+    const key = `${names.namespace}/${names.region}/${names.source}`;
     if (!names.gameServerName || !names.matchUid)
       report(new StadionError("Usage", "the result has no server or matchUid: allocate with a matchId"), names);
     else if (groups.has(key)) groups.get(key)?.push(names);
@@ -91,6 +91,7 @@ function namesOf(result: OpenMatch | undefined): Names {
   return {
     namespace: text(result?.namespace) || "default",
     region: text(result?.region),
+    source: text(result?.source),
     gameServerName: text(result?.gameServerName),
     matchUid: text(result?.matchUid ?? annotations?.["stadion.dev/match-id"]),
     matchId: text(result?.matchId ?? annotations?.match),
@@ -99,7 +100,7 @@ function namesOf(result: OpenMatch | undefined): Names {
 
 /** One end for each result whose match has ended. Rooms on a shared server have the same UID. */
 async function endsOf(host: Host, group: readonly Names[], report: Report): Promise<EndedMatch[]> {
-  const { namespace, region } = group[0] as Names;
+  const { namespace, region, source } = group[0] as Names;
   const scope = { namespace, ...(region && { region }) };
   const call = <T>(name: string, options: object): Promise<T> =>
     host.call("callMatches", { call: name, options: { ...scope, ...options } });
@@ -107,7 +108,9 @@ async function endsOf(host: Host, group: readonly Names[], report: Report): Prom
   const [unchecked, missing, ends] = [[...servers], [] as string[], new Map<string, Match>()];
   while (unchecked.length > 0) {
     const matches = Object.fromEntries(unchecked.splice(0, MAX_CHECKED));
-    const response = await call<CheckResponse>("checkMatches", { matches }).catch((error) => report(error, scope));
+    const response = await call<CheckResponse>("checkMatches", { matches, source }).catch((error) =>
+      report(error, scope),
+    );
     if (!response) continue;
     for (const end of response.ended) ends.set(end.matchUid, end);
     missing.push(...response.missing);
@@ -126,7 +129,7 @@ async function endsOf(host: Host, group: readonly Names[], report: Report): Prom
     );
     if (match?.outcome) ends.set(matchUid, match);
   }
-  return group.flatMap((names) => {
+  return group.flatMap(({ source: _, ...names }) => {
     const end = ends.get(names.matchUid);
     return end ? [{ ...end, ...names, region: names.region || end.region } as EndedMatch] : [];
   });

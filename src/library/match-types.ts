@@ -78,6 +78,7 @@ export type MatchOutcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | 
 /** A result of `allocate()` with a match ID, a key or a world, or anything else that has `gameServerName` and `matchUid`. */
 export interface OpenMatch extends Pick<MatchOptions, "namespace" | "region" | "matchId" | "matchUid"> {
   readonly gameServerName: string;
+  readonly source?: string;
   readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
 }
 

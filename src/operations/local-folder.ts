@@ -114,11 +114,7 @@ export async function mapLocalFolder(
   const stated = keyOf(manifest, namespace);
   if (typeof folder !== "string" && !Object.values(images).some(({ fleets }) => fleets?.[stated])) return undefined;
   // A rejected fleet must change no mapping. The caller's own attempt reports the error.
-  const preview = await applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch(
-    (error: unknown) => {
-      if (!(error instanceof StatusError)) throw error;
-    },
-  );
+  const preview = await previewFleet(transport, manifest, namespace);
   if (!preview) return undefined;
   const [next, before] = [preview.object as unknown as Fleet, preview.before as Fleet | undefined];
   const [fleet, game] = [objectKey(next), gameOf(next.spec.template)];
@@ -141,9 +137,9 @@ export async function mapLocalFolder(
   if (isCopied) {
     await options.beforeCopy?.();
     const used = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
-    // A manifest without a build can only mean the tag's snapshot, unless its fleet has been running that folder.
-    const tagged = released && problem && (!running || sourceFolder(running) !== cwd) ? mapped : undefined;
-    const copied = { game, folder: cwd, problem, fleet: before, running };
+    // A new fleet without a build can only mean the tag's snapshot.
+    const tagged = released && problem && !before ? mapped : undefined;
+    const copied = { game, folder: cwd, problem, fleet: before, running, keepsServers: !preview.replacesServers };
     await mapCopy(client, target, copied, used ?? tagged, { ...options, dataDir, manifest: fileOf(manifest) });
     return image;
   }
@@ -154,8 +150,8 @@ export async function mapLocalFolder(
   }
   const { build } = await folderMapping(cwd, [...command, ...args], []);
   const mapping = { command: command.slice(0, 1), cwd, appliedBuild: build, fromManifest: true };
-  const joining = fleetsOfFolder(options, cwd);
-  const { apart, moved } = await assign(client, { ...target, mapping, joining }, options);
+  const isJoining = (other: string): Promise<boolean> => movesToo(transport, other, { image, cwd }, options);
+  const { apart, moved } = await assign(client, { ...target, mapping, isJoining }, options);
   const left = before && gameOf(before.spec.template).image === image ? own : apart.size === 0 ? mapped : undefined;
   warnOfMove({ image, cwd, from: left?.snapshot ? undefined : left?.cwd, moved, apart }, warned);
   if (running && changedFiles(recordedBuild(own), build).length > 0)
@@ -199,18 +195,20 @@ const declaredIn = (folder: string, { folder: _, ...mapping }: ImageCommand): Im
 interface Change extends Target, Assignment {
   /** Stores the mapping's snapshot. */
   readonly keep?: () => Promise<void>;
-  /** The fleets that this command applies from the same folder, so that they do not stay apart. */
-  readonly joining?: ReadonlySet<string>;
+  /** Whether another fleet is about to get the same mapping, so that it does not stay apart. */
+  readonly isJoining?: (fleet: string) => Promise<boolean>;
 }
 
 /** Stores the mapping. Rejects with `StadionError` if its fleet would run another's files. */
 async function assign(
   client: Client,
-  { isNamed, keep, joining, ...assignment }: Change,
+  { isNamed, keep, isJoining, ...assignment }: Change,
   { dryRun, beforeSecondFolder }: MapOptions,
 ): Promise<Assigned> {
   const preview = await previewMapping(client, assignment);
-  const assigned = { ...preview, apart: new Map([...preview.apart].filter(([fleet]) => !joining?.has(fleet))) };
+  const apart = new Map(preview.apart);
+  for (const fleet of preview.apart.keys()) if (await isJoining?.(fleet)) apart.delete(fleet);
+  const assigned = { ...preview, apart };
   const [other] = assigned.apart;
   if (other) {
     const conflict = `fleet ${other[0]} has image ${assignment.image} from ${sourceFolder(other[1])}`;
@@ -286,12 +284,27 @@ const keyOf = ({ metadata }: KubeObject, namespace: string): string =>
 const folderOf = (manifest: KubeObject, declared: string): string =>
   resolve(dirname(fileOf(manifest) ?? "."), declared);
 
-function fleetsOfFolder({ batch = [], namespace }: MapOptions, cwd: string): Set<string> {
-  const declares = (manifest: KubeObject): boolean => {
-    const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
-    return isKind(manifest, FLEETS) && typeof folder === "string" && folderOf(manifest, folder) === cwd;
-  };
-  return new Set(batch.filter(declares).map((manifest) => keyOf(manifest, namespace)));
+/** Undefined if the API server rejects it. */
+const previewFleet = (transport: Transport, manifest: KubeObject, namespace: string): Promise<Applied | undefined> =>
+  applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch((error: unknown) => {
+    if (!(error instanceof StatusError)) throw error;
+    return undefined;
+  });
+
+/** Whether this command will also give another fleet the image from this folder, without copying it. */
+async function movesToo(
+  transport: Transport,
+  fleet: string,
+  { image, cwd }: { readonly image: string; readonly cwd: string },
+  { batch = [], namespace }: MapOptions,
+): Promise<boolean> {
+  const manifest = batch.findLast((each) => isKind(each, FLEETS) && keyOf(each, namespace) === fleet);
+  const { [LOCAL_FOLDER_ANNOTATION]: folder, [LOCAL_COPY_ANNOTATION]: copy = "false" } =
+    manifest?.metadata.annotations ?? {};
+  if (!manifest || typeof folder !== "string" || copy !== "false" || folderOf(manifest, folder) !== cwd) return false;
+  const preview = await previewFleet(transport, manifest, namespace);
+  const game = preview && gameOf((preview.object as unknown as Fleet).spec.template);
+  return game?.image === image && !problemOf(cwd, game.command?.[0]);
 }
 
 /** Undefined unless the manifest was read from a regular file. */

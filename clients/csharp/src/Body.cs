@@ -17,6 +17,7 @@ internal sealed record Body
     public Dictionary<string, ListBody>? Lists { get; init; }
 
     public MetadataBody? Metadata { get; init; }
+    public string? Source { get; init; }
     public bool Replayed { get; init; }
     public bool Ended { get; init; }
     public bool Loaded { get; init; }
@@ -63,6 +64,7 @@ internal sealed record Body
         Labels = Metadata?.Labels ?? [],
         Annotations = Metadata?.Annotations ?? [],
         Lists = (Lists ?? []).ToDictionary(each => each.Key, each => new AllocationList(each.Value.Values ?? [], each.Value.Capacity)),
+        Source = Source ?? "",
         Replayed = Replayed,
         Loaded = Loaded,
     };

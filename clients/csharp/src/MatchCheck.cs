@@ -68,7 +68,7 @@ internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<s
     private async Task<CheckBody> AskAsync(Endpoint endpoint, string[] matchUids)
     {
         var matches = new JsonObject(matchUids.Select(each => KeyValuePair.Create(each, (JsonNode?)group.Results[each][0].Name)));
-        var response = (await CallAsync("check", Json.Object(("matches", matches)), [endpoint]).ConfigureAwait(false)).Check!;
+        var response = (await CallAsync("check", Json.Object(("matches", matches), ("source", group.Place.Source)), [endpoint]).ConfigureAwait(false)).Check!;
         foreach (var end in response.Ended!) onEnd(end.MatchUid ?? "", end);
         if (!homes.Contains(endpoint)) return response;
         foreach (var (matchUid, cluster, reason, message) in response.Errors ?? [])

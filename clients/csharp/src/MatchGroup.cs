@@ -1,9 +1,11 @@
 namespace Stadion.Client;
 
 /// <summary>Where results are checked.</summary>
-internal sealed record Place(string Endpoint, string Namespace, string Region)
+internal sealed record Place(string Endpoint, string Namespace, string Region, string Source = "")
 {
-    public MatchName Name => new() { Endpoint = Endpoint == "" ? null : Endpoint, Namespace = Namespace, Region = Region == "" ? null : Region };
+    public MatchName Name => new() { Endpoint = Given(Endpoint), Namespace = Namespace, Region = Given(Region), Source = Given(Source) };
+
+    private static string? Given(string text) => text == "" ? null : text;
 }
 
 /// <summary>The results that a backend believes open in one place. Home is the endpoint that returned them, if they say so.</summary>
@@ -27,7 +29,7 @@ internal sealed record MatchGroup(Place Place, Endpoint? Home)
                 report(new InvalidRequestException("the result has no valid Name or MatchUid: a client in another language may have stored it"), result ?? new());
                 continue;
             }
-            var place = new Place(result.Endpoint ?? "", result.Namespace is { Length: > 0 } given ? given : defaultNamespace, result.Region ?? "");
+            var place = new Place(result.Endpoint ?? "", result.Namespace is { Length: > 0 } given ? given : defaultNamespace, result.Region ?? "", result.Source ?? "");
             if (!groups.TryGetValue(place, out var group))
                 groups[place] = group = new(place, endpoints.FirstOrDefault(each => Transport.BaseOf(each.Url) == Transport.BaseOf(place.Endpoint)));
             if (!group.Results.TryGetValue(result.MatchUid, out var same)) group.Results[result.MatchUid] = [result];

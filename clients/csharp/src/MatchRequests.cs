@@ -25,6 +25,9 @@ public sealed record MatchName
     /// <summary>The URL to ask first. It is ignored unless it is one of the client's.</summary>
     public string? Endpoint { get; init; }
 
+    /// <summary>That of an Allocation. Only EndedMatchesAsync uses it.</summary>
+    public string? Source { get; init; }
+
     public static implicit operator MatchName(MatchServer result)
     {
         ArgumentNullException.ThrowIfNull(result);
@@ -40,6 +43,7 @@ public sealed record MatchName
             Name = result.Name ?? "",
             MatchUid = Given(result.MatchUid),
             Endpoint = result.Endpoint,
+            Source = result is Allocation allocation ? Given(allocation.Source) : null,
         };
     }
 }

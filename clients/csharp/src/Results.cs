@@ -46,6 +46,9 @@ public sealed record Allocation : MatchServer
     /// <summary>With a Load time: true if the game has loaded.</summary>
     public bool Loaded { get; init; }
 
+    /// <summary>"local", or the address of the other cluster that has the server.</summary>
+    public string Source { get; init; } = "";
+
     /// <summary>True if an earlier request made the allocation.</summary>
     public bool Replayed { get; init; }
 

@@ -168,7 +168,7 @@ export class EndWatch {
     const errors = [...named, this.#namespace].map((each) => this.#refused.get(each)?.error);
     if (errors.every(Boolean)) throw errors[0];
     if (named.has(this.#namespace)) return;
-    const own = groupOf({ endpoint: "", namespace: this.#namespace, region: "" }, []);
+    const own = groupOf({ endpoint: "", namespace: this.#namespace, region: "", source: "" }, []);
     this.#start(this.#checking, own.key, () => this.#check(own, []));
   }
 

@@ -99,7 +99,7 @@ export class MatchCheck {
   async #ask(endpoint: Endpoint, matchUids: readonly string[]): Promise<Reply | AllocatorError> {
     const { place, matches } = this.#group;
     const names = Object.fromEntries(matchUids.map((each) => [each, matches.get(each)?.name]));
-    const request = { namespace: place.namespace, region: place.region, matches: names };
+    const request = { namespace: place.namespace, region: place.region, source: place.source, matches: names };
     const outcome = await this.#call("check", request, [endpoint]);
     if (outcome instanceof AllocatorError) return outcome;
     for (const end of outcome.ended ?? []) this.#onEnd(end.matchUid ?? "", end);

@@ -6,7 +6,7 @@ import type { ListMatchesRequest, Match, MatchName } from "./types.ts";
 /** The allocator checks that the fields name one match. */
 export function toMatchRequest(match: MatchName, defaultNamespace: string): object {
   check(typeof match === "object" && match, `the match must be an object, such as { fleet, matchId }: ${match}`);
-  const { namespace, fleet, matchId, world, region, name, matchUid, endpoint, ...unknown } = match;
+  const { namespace, fleet, matchId, world, region, name, matchUid, endpoint, source: _source, ...unknown } = match;
   // A result has other fields, and empty ones. Elsewhere they are mistakes that would widen the request.
   if (!(name && endpoint)) {
     refuseUnknown(unknown, "the match");

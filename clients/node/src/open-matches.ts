@@ -9,10 +9,10 @@ const MAX_NAME_LENGTH = 255;
 
 export type Report = (error: unknown, about: MatchName) => void;
 
-/** The results that share an endpoint, a namespace and a region. */
+/** The results that share an endpoint, a namespace, a region and a source. */
 export interface Group {
   readonly key: string;
-  readonly place: { readonly endpoint: string; readonly namespace: string; readonly region: string };
+  readonly place: Readonly<Record<"endpoint" | "namespace" | "region" | "source", string>>;
   /** The endpoint that returned them, if they say so. */
   readonly home: Endpoint | undefined;
   /** By `matchUid`. Rooms on a shared server have the same one. */
@@ -24,14 +24,17 @@ const isName = (value: unknown): value is string =>
 
 /** Only what identifies a result, because the rest has its players' tickets. */
 export function namesOf(result: MatchName): MatchName {
-  const { endpoint, namespace, region, fleet, matchId, world, name, matchUid } = result ?? {};
-  const names = Object.entries({ endpoint, namespace, region, fleet, matchId, world, name, matchUid });
+  const { endpoint, namespace, region, source, fleet, matchId, world, name, matchUid } = result ?? {};
+  const names = Object.entries({ endpoint, namespace, region, source, fleet, matchId, world, name, matchUid });
   return Object.fromEntries(names.filter(([, value]) => value && typeof value === "string"));
 }
 
+const keyOf = ({ endpoint, namespace, region, source }: Group["place"]): string =>
+  `${endpoint}\n${namespace}\n${region}\n${source}`;
+
 export function groupOf(place: Group["place"], endpoints: readonly Endpoint[]): Group {
   const home = endpoints.find(({ url }) => baseOf(url) === baseOf(place.endpoint));
-  return { key: `${place.endpoint}\n${place.namespace}\n${place.region}`, place, home, matches: new Map() };
+  return { key: keyOf(place), place, home, matches: new Map() };
 }
 
 /** Reports the results that cannot be checked, and leaves them out. */
@@ -49,10 +52,14 @@ export function toGroups(
       report(new InvalidRequestError(message), namesOf(result));
       continue;
     }
-    const [endpoint, region] = [String(result.endpoint ?? ""), String(result.region ?? "")];
-    const namespace = String(result.namespace || defaultNamespace);
-    const key = `${endpoint}\n${namespace}\n${region}`;
-    const group = groups.get(key) ?? groupOf({ endpoint, namespace, region }, endpoints);
+    const place = {
+      endpoint: String(result.endpoint ?? ""),
+      namespace: String(result.namespace || defaultNamespace),
+      region: String(result.region ?? ""),
+      source: String(result.source ?? ""),
+    };
+    const key = keyOf(place);
+    const group = groups.get(key) ?? groupOf(place, endpoints);
     const match = group.matches.get(matchUid) ?? { name, results: [] };
     groups.set(key, group);
     group.matches.set(matchUid, match);

@@ -30,6 +30,7 @@ export interface Body extends Partial<MatchFields> {
   readonly metadata?: Partial<Pick<Allocation, "labels" | "annotations">>;
   readonly counters?: Record<string, { readonly count?: string; readonly capacity?: string }>;
   readonly lists?: Record<string, { readonly values?: string[]; readonly count?: number; readonly capacity?: string }>;
+  readonly source?: string;
   readonly replayed?: boolean;
   readonly ended?: boolean;
   readonly loaded?: boolean;
@@ -146,6 +147,7 @@ export function toAllocation(body: Body, endpoint: string, plan: Plan, confirm: 
     labels,
     annotations,
     lists: mapValues(body.lists, (each) => storable({ values: each.values ?? [], capacity: int64(each.capacity) })),
+    source: body.source ?? "",
     replayed: body.replayed ?? false,
     loaded: body.loaded ?? false,
     confirm,

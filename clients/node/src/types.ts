@@ -117,6 +117,8 @@ export interface MatchName {
   readonly matchUid?: string;
   /** The URL to ask first. It is ignored unless it is one of the client's. */
   readonly endpoint?: string;
+  /** An allocation's `source`. Only `endedMatches` uses it. */
+  readonly source?: string;
 }
 
 /** `timeoutMs` is for each page. */
@@ -235,6 +237,8 @@ export interface Allocation extends Omit<Server, Added>, Partial<Pick<Server, Ad
   readonly lists: ByName<{ readonly values: readonly string[]; readonly capacity: bigint }>;
   /** With `loadSeconds`: true if the game has loaded. */
   readonly loaded?: boolean;
+  /** `local`, or the address of the other cluster that has the server. */
+  readonly source?: string;
   /** True if an earlier request made the allocation. */
   readonly replayed: boolean;
   /** Like the client's `confirm`, but also works with Stadion 0.3.0. Without `claimTimeoutSeconds`, there is nothing to confirm. */

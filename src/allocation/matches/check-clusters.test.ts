@@ -94,6 +94,16 @@ test("in an unknown region, only the ends that this cluster knows are reported",
   });
 });
 
+test("a match stays open if no policy leads to its source any more", async () => {
+  const { check } = open({ local: has("local"), us: has("us") });
+  for (const source of ["", "local", "us"]) expect((await check(["lost/1"], { source })).missing).toEqual(["lost/1"]);
+  expect(await check(["us/2", "lost/1"], { source: "old.example.com:443" })).toMatchObject({
+    ended: [{ matchUid: "us/2" }],
+    missing: [],
+    errors: [{ cluster: "old.example.com:443", reason: "UNKNOWN_REGION" }],
+  });
+});
+
 test("a bad entry is named, and is neither missing nor in the way of the others", async () => {
   const matches = { "": "a", "my match": "a", [`${"x".repeat(9000)}/1`]: "a", "lost/1": "", "lost/2": "A b" };
   const { errors, ...rest } = await open({ local: has("local") }).check([], {

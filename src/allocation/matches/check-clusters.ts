@@ -11,6 +11,7 @@ import {
   ForwardedSchema,
   type Match,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
 import { isMatchUid } from "#rules/match/decide-check.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import { failureOf } from "../failure.ts";
@@ -68,7 +69,7 @@ function problemOf(matchUid: string, name: string): string | undefined {
 /** The places that the caller may ask, and an error for each other place that may have its matches. */
 async function placesFor(
   placesOf: FindPlaces,
-  { namespace, region }: CheckMatchesRequest,
+  { namespace, region, source }: CheckMatchesRequest,
   { caller }: MatchCall,
 ): Promise<{ places: Place[]; unasked: CheckError[] }> {
   const isAllowed = (place: Place): boolean => caller.namespaces?.includes(place.namespace) ?? true;
@@ -81,6 +82,13 @@ async function placesFor(
         reason: "PERMISSION_DENIED",
         message: `the policy of cluster ${shown(cluster)} leads to a namespace that the token may not read`,
       }));
+    // The matches may still be running in a cluster whose policy was deleted, or now leads elsewhere.
+    if (source && source !== LOCAL_SOURCE && !all.some(({ sources }) => sources.includes(source)))
+      unasked.push({
+        cluster: source,
+        reason: "UNKNOWN_REGION",
+        message: `no policy in namespace ${namespace} leads to ${shown(source)}, where these matches were allocated`,
+      });
     return { places: all.filter(isAllowed), unasked };
   } catch (error) {
     if (reasonOf(error) !== "UNKNOWN_REGION") throw error;
@@ -107,7 +115,7 @@ async function askAll(
   const ask = async (place: Place): Promise<void> => {
     const limitMs = isLocal(place) ? Infinity : TIMEOUT_MS[place.isDown ? "down" : "up"];
     const deadline = call.deadline.atMost(Math.min(limitMs, call.deadline.remainingMs * 0.8));
-    const sent = { ...request, namespace: place.namespace, region: "", matches, forwarded };
+    const sent = { ...request, namespace: place.namespace, region: "", source: "", matches, forwarded };
     try {
       const reply = await deadline.run(call.signal, (signal) =>
         place.serve("checkMatches", sent, { ...call, deadline, signal }),

@@ -53,7 +53,8 @@ export function checkRequest(request: Input<Method>): void {
 }
 
 /** A bad entry is reported in the response, so that it hides no other match's end. */
-function checkCount({ matches }: CheckMatchesRequest): void {
+function checkCount({ matches, source }: CheckMatchesRequest): void {
+  check("source", source, atMost(MAX_KEY_LENGTH));
   const count = Object.keys(matches).length;
   if (count > MAX_CHECKED) throw badRequest(`matches: at most ${MAX_CHECKED} are allowed, got ${count}`);
 }

@@ -320,8 +320,8 @@ describe("a pending claim", () => {
 });
 
 describe("a match that is loading", () => {
-  async function loading() {
-    const rig = await open();
+  async function loading(...servers: Parameters<typeof open>) {
+    const rig = await open(...servers);
     await rig.startLoadController();
     const allocating = rig.start.allocate({ matchId: "m-1", loadSeconds: 30, ...seats("first") });
     allocating.catch(() => {});
@@ -352,6 +352,17 @@ describe("a match that is loading", () => {
     );
     expect(clock.now() - began).toSatisfy((ms: number) => ms > 4000 && ms < 6000);
     expect([await seated(), (await stateOf()).pendingLoad?.seconds]).toEqual([["first"], 30]);
+  });
+
+  test("is followed to its next server if the first fails to load", async () => {
+    const { start, world, clock, edit, allocating } = await loading(lobbyServer("a"), lobbyServer("b"));
+    const joining = start.call("joinMatch", { ...match, ...ANA });
+    joining.catch(() => {});
+    await clock.advance(100);
+    await change(world, "a", { state: "Unhealthy" });
+    await clock.advance(1000);
+    await edit("b", {}, LOADED);
+    expect(await world.until(Promise.all([joining, allocating]))).toMatchObject(Array(2).fill({ gameServerName: "b" }));
   });
 
   test("ends the wait if its game crashes", async () => {

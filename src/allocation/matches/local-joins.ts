@@ -22,6 +22,8 @@ import { describeMatch, LOAD_WAIT_MS, type MatchCall, refusal } from "./service.
 
 /** How often a match is read while the engine's cache lacks its server: for about a second. */
 const MAX_MISSES = 8;
+/** How long an allocation whose server has failed to load may take to find the next one. */
+const NEXT_SERVER_MS = 2000;
 
 /** The match service's ways to find a match. */
 export interface Lookups {
@@ -84,7 +86,7 @@ export class LocalJoins {
       const { state, info } = outcome.failure;
       if (outcome.type === "unknown" || state !== "UnAllocated") throw joinFailure(outcome);
       if (info.metadata?.state === LOADING) {
-        if (!(await this.#awaitLoad(match, call))) throw refusedBy(name, info);
+        if (!(await this.#awaitLoad(match, name, call))) throw refusedBy(name, info);
       } else if (isFresh && info !== MATCH_HAS_ENDED) throw refusedBy(name, info);
       else if (isFresh) await this.#awaitCache(name, ++misses, call);
     }
@@ -111,7 +113,7 @@ export class LocalJoins {
   }
 
   /** Waits until the load has ended in any way, or for `LOAD_WAIT_MS`. Resolves with false if no time is left for a write. */
-  async #awaitLoad({ names }: RunningMatch, call: MatchCall): Promise<boolean> {
+  async #awaitLoad({ names }: RunningMatch, name: MatchRequest, call: MatchCall): Promise<boolean> {
     const query = { ...names, matchId: "", matchUid: names.matchUids[0] ?? "" };
     const isOver = (): boolean => {
       const [running] = this.#index.running(query);
@@ -119,6 +121,8 @@ export class LocalJoins {
     };
     const limit = queueDeadline(call);
     await this.#index.until(query, isOver, limit.atMost(LOAD_WAIT_MS), call.signal);
+    const isRunning = (): boolean => this.#index.running(name).length > 0;
+    if (!isExact(name)) await this.#index.until(name, isRunning, limit.atMost(NEXT_SERVER_MS), call.signal);
     call.signal.throwIfAborted();
     return !limit.hasPassed;
   }

@@ -267,8 +267,23 @@ test("a copied fleet whose folder is broken is not released with another folder'
   await apply("a", "production");
   await apply("b", "staging", { tag: 2 });
   rmSync(at("production", "game"));
-  expect((await apply("a", "production", { tag: 2 })).code).toBe(1);
+  for (const folder of ["production", "missing"]) expect((await apply("a", folder, { tag: 2 })).code).toBe(1);
   expect(await builds("a")).toEqual(["production"]);
+});
+
+test.for([
+  ["is invalid", { metadata: { labels: { "bad key": "" } } }],
+  ["has another tag", { tag: 2 }],
+  [
+    "asks for a copy",
+    { metadata: { annotations: { "stadion.dev/local-folder": "staging", "stadion.dev/local-copy": "true" } } },
+  ],
+] as const)("with an older agent, a fleet cannot move with one whose manifest %s", async ([, choices]) => {
+  const { apply, write, client, agent, at } = await setUp(false);
+  agent.running = OLD_AGENT;
+  for (const name of ["a", "b"]) await apply(name, "production");
+  expect((await apply("a", "staging", { flags: ["-f", write("b", "staging", choices)] })).code).toBe(1);
+  expect((await loadImages(client))["arena:1"]?.cwd).toBe(at("production"));
 });
 
 test("a fleet that leaves a folder names those that stay there", async () => {

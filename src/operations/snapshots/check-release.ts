@@ -16,7 +16,7 @@ export interface Release {
   readonly running: Snapshot | undefined;
   /** How this command releases a build without copying it, as an instruction. */
   readonly withoutCopy: string;
-  /** The fleet keeps its image and snapshot, so a refusal would protect nothing. */
+  /** The fleet keeps its servers and snapshot, so a refusal would protect nothing. */
   readonly isUnchanged?: boolean;
 }
 

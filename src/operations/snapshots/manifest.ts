@@ -67,6 +67,8 @@ export interface CopiedGame {
   /** The fleet until now, and the mapping of its image. */
   readonly fleet: Fleet | undefined;
   readonly running: ImageCommand | undefined;
+  /** The manifest starts no rollout. */
+  readonly keepsServers?: boolean;
 }
 
 interface SnapshotMapping {
@@ -84,6 +86,7 @@ export async function snapshotMapping(
     released,
     fleet,
     running,
+    keepsServers,
   }: CopiedGame,
   options: ScanOptions & { readonly warned: (warning: string) => void },
 ): Promise<SnapshotMapping | undefined> {
@@ -108,7 +111,7 @@ export async function snapshotMapping(
     fleet,
     running: running?.snapshot,
     withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
-    isUnchanged: running?.snapshot?.id === build.snapshot.id && fleet && gameOf(fleet.spec.template).image === image,
+    isUnchanged: keepsServers && running?.snapshot?.id === build.snapshot.id,
   };
   for (const warning of await checkRelease(build, release)) options.warned(warning);
   // A linked folder may be away while another fleet with this snapshot is applied.

@@ -1,6 +1,7 @@
 /** The loop that tells a backend of its matches' ends, and never early. */
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
+import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Cluster, POLL } from "../clusters.ts";
@@ -148,6 +149,18 @@ export const SLOW_ENDS: Scenarios = {
     expect(loop.problems.filter(({ error }) => error.reason === "UNKNOWN_ENDPOINT")).toHaveLength(1);
   },
 
+  async "a running match stays open after its cluster's policy was deleted"(open) {
+    const [hub, other] = [await Cluster.open(), await Cluster.open("a")];
+    const client = await open({ url: await hub.serve() });
+    await hub.forwardTo({ us: other });
+    const running = { ...(await client.allocate({ ...match, multiCluster: true })), region: "" };
+    await hub.api.client.delete(GAMESERVERALLOCATIONPOLICIES, "default", "us");
+    const loop = client.endedMatches([running, FORGOTTEN]);
+    await reports(loop, { reason: "UNKNOWN_REGION" });
+    await hears(loop, "forgotten Unknown");
+    expect(await afterRounds(loop, 3)).toEqual(["forgotten Unknown"]);
+  },
+
   async "a match that no cache has stays open until a lookup settles it"(open) {
     const endpoint = await (await Cluster.open()).endpoint();
     const client = await open({ url: endpoint.url });
@@ -177,12 +190,12 @@ export const SLOW_ENDS: Scenarios = {
     const { token, tokens } = await cluster.acceptToken("read");
     const client = await open({ url: await cluster.serve({ tokens }), token });
     const [good, running] = [await client.allocate(match), await client.allocate({ matchId: "running" })];
-    const { endpoint } = good;
+    const { endpoint, source } = good;
     const bad = [
       { matchId: "only an ID" },
       { ...FORGOTTEN, endpoint, matchId: "malformed", matchUid: "?" },
       { ...FORGOTTEN, endpoint, matchId: "huge", name: "n".repeat(2 ** 21) },
-      { endpoint, matchId: "misnamed", name: "other", matchUid: running.matchUid },
+      { endpoint, source, matchId: "misnamed", name: "other", matchUid: running.matchUid },
     ];
     const forbidden = { ...FORGOTTEN, namespace: "other" };
     const loop = client.endedMatches([running, ...bad, forbidden, { ...FORGOTTEN, namespace: "Bad Name" }, good]);

@@ -169,7 +169,7 @@ class EndWatch:
         if len(errors) == len(needed):
             raise errors[0]
         if self._namespace not in named:
-            self._check(Group(Place("", self._namespace, "")), [])
+            self._check(Group(Place("", self._namespace)), [])
 
     def _keep(self, task: "asyncio.Future[Any]") -> "asyncio.Future[Any]":
         self._tasks.add(task)

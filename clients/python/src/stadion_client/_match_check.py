@@ -75,7 +75,7 @@ class MatchCheck:
     async def _ask(self, endpoint: Endpoint, match_uids: Sequence[str]) -> Body | AllocatorError:
         """Passes on the ends and the problems that the response names."""
         matches = {each: self._group.results[each][0]["name"] for each in match_uids}
-        outcome = await self._call("check", {"matches": matches}, [endpoint])
+        outcome = await self._call("check", {"matches": matches, "source": self._group.place.source}, [endpoint])
         if isinstance(outcome, AllocatorError):
             return outcome
         for end in outcome["ended"]:

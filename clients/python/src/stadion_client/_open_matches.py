@@ -20,7 +20,8 @@ Report = Callable[[Exception, MatchName], None]
 class Place(NamedTuple):
     endpoint: str
     namespace: str
-    region: str
+    region: str = ""
+    source: str = ""
 
     @property
     def names(self) -> MatchName:
@@ -59,7 +60,8 @@ def to_groups(
             message = "the result has no valid name or match_uid: a client in another language may have stored it"
             report(InvalidRequestError(message), result)
             continue
-        place = Place(result.get("endpoint", ""), result.get("namespace", namespace), result.get("region", ""))
+        region, source = result.get("region", ""), result.get("source", "")
+        place = Place(result.get("endpoint", ""), result.get("namespace", namespace), region, source)
         if place not in groups:
             groups[place] = Group(place, next((it for it in endpoints if _base(it.url) == _base(place.endpoint)), None))
         same = groups[place].results.setdefault(match_uid, [])

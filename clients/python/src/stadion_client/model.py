@@ -138,6 +138,7 @@ class MatchName(TypedDict, total=False):
     name: str
     match_uid: str
     endpoint: str
+    source: str
 
 
 class MatchFilter(TypedDict, total=False):

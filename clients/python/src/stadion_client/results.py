@@ -51,6 +51,8 @@ class Allocation(Server):
     """True if an earlier request made the allocation."""
     loaded: bool = False
     """With `load_seconds`: true if the game has loaded."""
+    source: str = ""
+    """`local`, or the address of the other cluster that has the server."""
     _confirm: InitVar[Confirm | None] = None
 
     def __post_init__(self, _confirm: Confirm | None) -> None:
@@ -146,6 +148,7 @@ def to_allocation(body: Mapping[str, Any], endpoint: str, confirm: Confirm, **na
         lists={name: List(it.get("values") or [], int(it.get("capacity") or 0)) for name, it in lists},
         replayed=body.get("replayed", False),
         loaded=body.get("loaded", False),
+        source=body.get("source", ""),
         _confirm=confirm,
     )
 
