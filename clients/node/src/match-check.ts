@@ -98,7 +98,9 @@ export class MatchCheck {
   /** Passes on the ends and the problems that the response names. */
   async #ask(endpoint: Endpoint, matchUids: readonly string[]): Promise<Reply | AllocatorError> {
     const { place, matches } = this.#group;
-    const names = Object.fromEntries(matchUids.map((each) => [each, matches.get(each)?.name]));
+    // An ordinary object would get a new hidden class for each key, which is slower than the rest of a round.
+    const names: Record<string, string | undefined> = Object.create(null);
+    for (const each of matchUids) names[each] = matches.get(each)?.name;
     const request = { namespace: place.namespace, region: place.region, source: place.source, matches: names };
     const outcome = await this.#call("check", request, [endpoint]);
     if (outcome instanceof AllocatorError) return outcome;

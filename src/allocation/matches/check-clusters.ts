@@ -38,7 +38,9 @@ export async function checkClusters(
 ): Promise<CheckMatchesResponse> {
   const search: Search = { unclaimed: new Map(), ended: [], failures: [] };
   const invalid: CheckError[] = [];
-  for (const [matchUid, name] of Object.entries(request.matches)) {
+  // `Object.entries` is several times slower on a large dictionary.
+  for (const matchUid of Object.keys(request.matches)) {
+    const name = request.matches[matchUid] as string;
     const message = problemOf(matchUid, name);
     if (!message) search.unclaimed.set(matchUid, name);
     else
@@ -109,7 +111,9 @@ async function askAll(
   call: MatchCall,
 ): Promise<void> {
   if (unclaimed.size === 0 || places.length === 0) return;
-  const matches = Object.fromEntries(unclaimed);
+  // An ordinary object would get a new hidden class for each key, which is slower than the whole check.
+  const matches: Record<string, string> = Object.create(null);
+  for (const [matchUid, name] of unclaimed) matches[matchUid] = name;
   const forwarded = create(ForwardedSchema, { caller: call.callerName });
   const claimed = Promise.withResolvers<void>();
   const ask = async (place: Place): Promise<void> => {

@@ -44,7 +44,8 @@ export class LocalEnds {
   check({ namespace, matches }: CheckMatchesRequest, call: MatchCall): CheckMatchesResponse {
     this.#throwIfStale(call);
     const response = create(CheckMatchesResponseSchema);
-    for (const [matchUid, gameServerName] of Object.entries(matches)) {
+    for (const matchUid of Object.keys(matches)) {
+      const gameServerName = matches[matchUid] as string;
       const check = this.#check({ namespace, gameServerName, matchUid, fleet: "", matchId: "", world: "" });
       if (check === "missing") response.missing.push(matchUid);
       else if (check !== "open") {
