@@ -46,7 +46,7 @@ interface Pass {
   readonly waits: boolean;
 }
 
-/** One pass over the keys: it returns an earlier result, or selects a server and stores the new one. Throws `StaleRecord` to start over. */
+/** One attempt with the keys: it returns an earlier result, or selects a server and stores the new one. Throws `StaleRecord` to start over. */
 async function replayOrAllocate(
   { dispatcher }: KeyedContext,
   ticket: Ticket,

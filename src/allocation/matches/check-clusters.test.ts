@@ -102,6 +102,11 @@ test("a match stays open if no policy leads to its source any more", async () =>
     missing: [],
     errors: [{ cluster: "old.example.com:443", reason: "UNKNOWN_REGION" }],
   });
+  // The region's policy used to lead to this cluster.
+  expect(await check(["local/1", "local/2", "lost/1"], { region: "us", source: "local" })).toMatchObject({
+    ended: [{ matchUid: "local/2" }],
+    missing: [],
+  });
 });
 
 test("a bad entry is named, and is neither missing nor in the way of the others", async () => {

@@ -75,6 +75,8 @@ async function placesFor(
   { caller }: MatchCall,
 ): Promise<{ places: Place[]; unasked: CheckError[] }> {
   const isAllowed = (place: Place): boolean => caller.namespaces?.includes(place.namespace) ?? true;
+  const ownPlaces = async (): Promise<Place[]> =>
+    (await placesOf({ namespace, region: "" }, { caller })).filter(isLocal).map((place) => ({ ...place, region }));
   try {
     const all = await placesOf({ namespace, region }, { caller: {} });
     const unasked = all
@@ -84,20 +86,19 @@ async function placesFor(
         reason: "PERMISSION_DENIED",
         message: `the policy of cluster ${shown(cluster)} leads to a namespace that the token may not read`,
       }));
+    const places = all.filter(isAllowed);
+    if (!source || all.some(({ sources }) => sources.includes(source))) return { places, unasked };
     // The matches may still be running in a cluster whose policy was deleted, or now leads elsewhere.
-    if (source && source !== LOCAL_SOURCE && !all.some(({ sources }) => sources.includes(source)))
-      unasked.push({
-        cluster: source,
-        reason: "UNKNOWN_REGION",
-        message: `no policy in namespace ${namespace} leads to ${shown(source)}, where these matches were allocated`,
-      });
-    return { places: all.filter(isAllowed), unasked };
+    const message = `no policy in namespace ${namespace} leads to ${shown(source)}, where these matches were allocated`;
+    return {
+      places: source === LOCAL_SOURCE ? [...(await ownPlaces()), ...places] : places,
+      unasked: [...unasked, { cluster: source, reason: "UNKNOWN_REGION", message }],
+    };
   } catch (error) {
     if (reasonOf(error) !== "UNKNOWN_REGION") throw error;
     // A result gets its region from the cluster that forwarded it, and this one may have no policy for that.
-    const own = (await placesOf({ namespace, region: "" }, { caller })).filter(isLocal);
     return {
-      places: own.map((place) => ({ ...place, region })),
+      places: await ownPlaces(),
       unasked: [{ cluster: region, reason: "UNKNOWN_REGION", message: failureOf(error).message }],
     };
   }

@@ -362,6 +362,9 @@ describe("a match that is loading", () => {
     await change(world, "a", { state: "Unhealthy" });
     await clock.advance(1000);
     await edit("b", {}, LOADED);
+    const loadedAt = clock.now();
+    await world.until(joining);
+    expect(clock.now() - loadedAt).toBeLessThan(500);
     expect(await world.until(Promise.all([joining, allocating]))).toMatchObject(Array(2).fill({ gameServerName: "b" }));
   });
 

@@ -24,6 +24,7 @@ import { describeMatch, LOAD_WAIT_MS, type MatchCall, refusal } from "./service.
 const MAX_MISSES = 8;
 /** How long an allocation whose server has failed to load may take to find the next one. */
 const NEXT_SERVER_MS = 2000;
+const POLL_MS = 50;
 
 /** The match service's ways to find a match. */
 export interface Lookups {
@@ -121,8 +122,8 @@ export class LocalJoins {
     };
     const limit = queueDeadline(call);
     await this.#index.until(query, isOver, limit.atMost(LOAD_WAIT_MS), call.signal);
-    const isRunning = (): boolean => this.#index.running(name).length > 0;
-    if (!isExact(name)) await this.#index.until(name, isRunning, limit.atMost(NEXT_SERVER_MS), call.signal);
+    const next = limit.atMost(isExact(name) ? 0 : NEXT_SERVER_MS);
+    while (!next.hasPassed && this.#index.running(name).length === 0) await this.#clock.sleep(POLL_MS, call.signal);
     call.signal.throwIfAborted();
     return !limit.hasPassed;
   }
