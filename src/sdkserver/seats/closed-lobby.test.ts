@@ -230,10 +230,10 @@ describe("a counter whose capacity was lowered before the allocation", () => {
     expect(await match.counter()).toBe("1 of 1");
   });
 
-  test("is selected like a full counter", async () => {
+  test("is not selected by its count, as in Agones", async () => {
     const server = (await overfull()).stored();
     const selects = (guests: object) => selectorMatcher({ counters: { guests } }, featureGates())(server);
-    expect([selects({ minCount: 3n }), selects({ minAvailable: 1n })]).toEqual([true, false]);
+    expect([selects({ minCount: 3n }), selects({ minAvailable: 1n })]).toEqual([false, false]);
   });
 });
 
