@@ -91,12 +91,12 @@ async function browse(): Promise<Reply> {
   return [200, { matches }];
 }
 
-/** Players only ever get the stored server, and only while the match is open. A report is final, so accept it only from a source that you trust. */
+/** Players only ever get the stored server, and only until the match is over. A report is final, so accept it only from a source that you trust. */
 async function replace(lost: Stored, matchId: string, servers: string[]): Promise<Reply> {
   if (servers.includes(lost.name) && store.keep(lost, REPLACEMENT_MS))
     store.swap(lost, await findServer(matchId, servers));
   const current = store.get(matchId);
-  return current?.isOpen ? directTo(current.result) : [410, { error: "the match is over" }];
+  return current && !current.isOver ? directTo(current.result) : [410, { error: "the match is over" }];
 }
 
 async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
@@ -107,10 +107,9 @@ async function serveMatch(route: string, matchId: string, servers: string[]): Pr
   // A confirmation that names its server stops at the first cluster that has it.
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") {
-    const result = await stadion.endMatch(match);
-    // A match that had crashed keeps its refund.
-    if (result === "Ended") store.complete(matchId);
-    return [200, { result }];
+    // The outcome comes from the loop below, so a match that had crashed keeps its refund.
+    store.stop(matchId);
+    return [200, { result: await stadion.endMatch(match) }];
   }
   const { state, endReason } = await stadion.getMatch(stored);
   return state === "Ended" ? [410, { error: `the match has ended: ${endReason}` }] : directTo(stored);

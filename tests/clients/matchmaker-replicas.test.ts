@@ -37,16 +37,40 @@ function matchmakers(url: string, more: Record<string, string> = {}) {
   return { start, printed };
 }
 
+type Replica = { readonly url: string | undefined };
+
+async function post({ url }: Replica, path: string): Promise<Reply> {
+  const response = await fetch(url + path, { method: "POST" });
+  return { status: response.status, ...((await response.json()) as object) } as Reply;
+}
+
+const pair = async (replica: Replica): Promise<Reply> =>
+  (await Promise.all([post(replica, "/join?player=a"), post(replica, "/join?player=b")]))[0];
+
+test("after /end, players get no server, even if the match had ended before", { tags: "slow" }, async () => {
+  const cluster = await Cluster.open("a", "b", "spare");
+  const url = await cluster.serve();
+  const { start, printed } = matchmakers(url, { GRACE_SECONDS: "2" });
+  const replica = await start();
+  const [repeated, crashed] = [await pair(replica), await pair(replica)];
+  // A replica that is killed during /end gets this far.
+  const body = JSON.stringify({ namespace: "default", fleet: "arena", matchId: repeated.match });
+  expect(await (await fetch(`${url}/matches/end`, { method: "POST", body })).json()).toMatchObject({ result: "Ended" });
+  await cluster.crash(crashed.server);
+  for (const { match, server } of [repeated, crashed]) {
+    expect(await post(replica, `/end?match=${match}`)).toMatchObject({ status: 200 });
+    for (const lost of ["other", server])
+      expect(await post(replica, `/replace?match=${match}&server=${lost}`)).toMatchObject({ status: 410 });
+  }
+  const closed = [`match ${repeated.match}: Completed`, `match ${crashed.match}: Failed, refunded`];
+  await expect.poll(() => printed.toSorted(), POLL).toEqual(closed.toSorted());
+});
+
 test("players who get another server are not refunded, and the others are, once", { tags: "slow" }, async () => {
   const cluster = await Cluster.open("a", "b", "c");
   const { start, printed } = matchmakers(await cluster.serve(), { GRACE_SECONDS: "1" });
   const [first, second] = [await start(), await start()];
-  const post = async ({ url }: typeof first, path: string): Promise<Reply> => {
-    const response = await fetch(url + path, { method: "POST" });
-    return { status: response.status, ...((await response.json()) as object) } as Reply;
-  };
-  const pair = async () => (await Promise.all([post(first, "/join?player=a"), post(first, "/join?player=b")]))[0];
-  const [goesOn, givesUp, completes] = [await pair(), await pair(), await pair()];
+  const [goesOn, givesUp, completes] = [await pair(first), await pair(first), await pair(first)];
   // The fleet is empty, so the replacement outlasts the time that players have to ask for one.
   const replacement = post(second, `/replace?match=${goesOn.match}&server=${goesOn.server}`);
   await expect.poll(() => cluster.waiting, POLL).toBe(1);
