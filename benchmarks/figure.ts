@@ -35,6 +35,8 @@ export interface BenchmarkOptions {
   readonly batch?: number | undefined;
   /** `--no-safeguards`: turns the fleets' safeguards off. */
   readonly withoutSafeguards?: boolean | undefined;
+  /** `--virtual`: plays in virtual time, without Kubernetes. */
+  readonly isVirtual?: boolean | undefined;
   /** `--save FILE`: adds the results to this file. */
   readonly save?: string | undefined;
 }

@@ -26,6 +26,7 @@ const { values, positionals: wanted } = parseArgs({
     seeds: { type: "string" },
     batch: { type: "string" },
     "no-safeguards": { type: "boolean" },
+    virtual: { type: "boolean" },
     save: { type: "string" },
   },
 });
@@ -53,6 +54,7 @@ const options: BenchmarkOptions = {
   seeds: values.seeds === undefined ? undefined : [...new Set(values.seeds.split(",").flatMap(seedsIn))],
   batch: values.batch === undefined ? undefined : Number(values.batch),
   withoutSafeguards: values["no-safeguards"],
+  isVirtual: values.virtual,
   save: absolute(values.save),
 };
 if (options.servers?.some((count) => !Number.isInteger(count) || count < 1))
@@ -63,6 +65,13 @@ for (const flag of ["kubeconfig", "save"] as const)
   if (values[flag] === "") refuse(`--${flag} must name a file, not ""`);
 const unknown = wanted.filter((name) => !known.includes(name));
 if (unknown.length > 0) refuse(`no benchmark is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
+if (values.virtual) {
+  if (wanted.join() !== "bad-days")
+    refuse(`--virtual works only with the benchmark bad-days, not with ${wanted.join(", ") || "all benchmarks"}`);
+  for (const flag of ["kubeconfig", "baseline", "batch", "profile"] as const)
+    if (values[flag] !== undefined)
+      refuse(`--${flag} cannot be used with --virtual, which plays one day at a time in this process`);
+}
 
 // Runs the exit handlers, which end child processes.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));

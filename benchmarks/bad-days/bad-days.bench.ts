@@ -8,6 +8,9 @@
  *
  * `--kubeconfig FILE` uses a throwaway cluster that has Agones or Stadion, instead of starting one. With `--baseline`, that checkout
  * runs afterwards on a cluster of its own.
+ *
+ * `--virtual` plays the days in turn on a virtual clock, without Kubernetes and without a control. The baseline is then the saved
+ * virtual run with the other setting of the safeguards.
  */
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
@@ -20,6 +23,7 @@ import { playDay } from "./play.ts";
 import { describeDay, randomDay } from "./random-days.ts";
 import { figuresOf, judgeBatch, tableOf } from "./results.ts";
 import { type Result, SavedScores } from "./saved-scores.ts";
+import { playVirtualDay } from "./virtual-cluster.ts";
 
 const CONTROLLERS = "garbagecollector,nodelifecycle,podgc,taint-eviction-controller";
 /** The days start this far apart, so that their events do not compete for the machine. */
@@ -30,13 +34,33 @@ const DEFAULT_BATCH = 4;
 type Report = (progress: string) => void;
 type Play = (kubeconfig: string, interrupt?: AbortSignal) => Promise<readonly Result[]>;
 
-export const benchmark: Benchmark = async (report, options) => {
-  const { kubeconfig, baseline, save, seeds = [] } = options;
+export const benchmark: Benchmark = (report, options) =>
+  options.isVirtual ? inVirtualTime(report, options) : inRealTime(report, options);
+
+const inVirtualTime: Benchmark = async (report, options) => {
+  const days = daysOf(options);
+  const [file, source] = options.withoutSafeguards
+    ? ["virtual.generated.json", "with safeguards"]
+    : ["virtual-no-safeguards.generated.json", "without safeguards"];
+  const baseline = new SavedScores(join(import.meta.dirname, file), { isVirtual: true });
+  const saved = openSaved(options);
+  const results: Result[] = [];
+  for (const day of days) {
+    if (!DAYS.some(({ name }) => name === day.name)) report(describeDay(day));
+    const result = { day, score: await playVirtualDay(day), isValid: true };
+    report(historyOf(result));
+    saved?.add([result]);
+    results.push(result);
+  }
+  report(`results\n${tableOf(results, baseline, source)}`);
+  return figuresOf(results, baseline);
+};
+
+const inRealTime: Benchmark = async (report, options) => {
+  const { kubeconfig, baseline, seeds = [] } = options;
   const batches = batchesOf(options);
   const agones = new SavedScores(join(import.meta.dirname, "agones.json"));
-  const saved = save ? new SavedScores(save) : undefined;
-  // A file that cannot be written must not cost a run.
-  saved?.add([]);
+  const saved = openSaved(options);
   for (const seed of seeds) report(describeDay(randomDay(seed)));
   const player =
     (say: Report, store?: SavedScores): Play =>
@@ -45,7 +69,7 @@ export const benchmark: Benchmark = async (report, options) => {
       for (const [index, days] of batches.entries()) {
         say(`playing batch ${index + 1} of ${batches.length}, for up to eight minutes`);
         const batch = await playBatch(cluster, days, say, interrupt);
-        for (const { day, score } of batch) say(`${day.name.padEnd(18)} ${score.history}`);
+        for (const result of batch) say(historyOf(result));
         store?.add(batch);
         results.push(...batch);
       }
@@ -59,15 +83,31 @@ export const benchmark: Benchmark = async (report, options) => {
   return withBaseline(figuresOf(own, agones), figuresOf(other, agones));
 };
 
-/** Each batch begins with its control. */
-function batchesOf(options: BenchmarkOptions): readonly (readonly Day[])[] {
-  const { seeds, phases = seeds && [], batch = DEFAULT_BATCH, withoutSafeguards = false } = options;
+const historyOf = ({ day, score }: Result): string => `${day.name.padEnd(18)} ${score.history}`;
+
+function openSaved({ save, isVirtual = false }: BenchmarkOptions): SavedScores | undefined {
+  const saved = save ? new SavedScores(save, { isVirtual }) : undefined;
+  // A file that cannot be written must not cost a run.
+  saved?.add([]);
+  return saved;
+}
+
+function daysOf(options: BenchmarkOptions): readonly Day[] {
+  const { seeds, phases = seeds && [], withoutSafeguards = false } = options;
   const known = DAYS.map(({ name }) => name);
   const names = selectPhases(known, { phases });
-  const days = [...DAYS.filter((day) => day !== CALM && names.includes(day.name)), ...(seeds ?? []).map(randomDay)];
-  return Array.from({ length: Math.ceil(days.length / batch) || 1 }, (_, index) =>
-    [CALM, ...days.slice(index * batch, (index + 1) * batch)].map((day) => ({ ...day, withoutSafeguards })),
-  );
+  const days = [...DAYS.filter(({ name }) => names.includes(name)), ...(seeds ?? []).map(randomDay)];
+  return days.map((day) => ({ ...day, withoutSafeguards }));
+}
+
+/** Each batch begins with its control. */
+function batchesOf(options: BenchmarkOptions): readonly (readonly Day[])[] {
+  const { batch = DEFAULT_BATCH, withoutSafeguards = false } = options;
+  const days = daysOf(options).filter(({ name }) => name !== CALM.name);
+  return Array.from({ length: Math.ceil(days.length / batch) || 1 }, (_, index) => [
+    { ...CALM, withoutSafeguards },
+    ...days.slice(index * batch, (index + 1) * batch),
+  ]);
 }
 
 const onNewCluster = (checkout: string, play: Play): Promise<readonly Result[]> =>

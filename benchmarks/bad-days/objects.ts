@@ -10,6 +10,7 @@ export const DAY_LABEL = "bad-days.example.com/day";
 export const NAMESPACE = "default";
 /** So large that sidecars and DaemonSets do not change how many games fit on a node. */
 const GAME_CPUS = 10;
+export const SYNC_SECONDS = 5;
 export const NODE_READY = { type: "Ready", status: "True", reason: "KubeletReady" } as const;
 
 export const fleetName = (day: Day): string => `bad-days-${day.name}`;
@@ -81,7 +82,7 @@ export const autoscalerOf = (day: Day): JsonObject => ({
   spec: {
     fleetName: fleetName(day),
     policy: policyOf(day),
-    sync: { type: "FixedInterval", fixedInterval: { seconds: 5 } },
+    sync: { type: "FixedInterval", fixedInterval: { seconds: SYNC_SECONDS } },
   },
 });
 

@@ -28,6 +28,8 @@ export interface Cluster {
   allocate(allocation: JsonObject): Promise<string | undefined>;
   /** Tells the node controller that a node is alive. */
   heartbeat(node: string): Promise<void>;
+  /** Lengthens the warm-up. Without it, a virtual clock would keep every day's requests in step with the autoscaler. */
+  readonly delaySeconds?: number;
 }
 
 /** A player who is sent to another lobby is refused. A match on a server that was already dead is cut. */
@@ -82,7 +84,7 @@ class Play {
   async run(): Promise<Score> {
     const time = this.#time;
     await this.#fill();
-    await time.sleep(WARM_UP_SECONDS);
+    await time.sleep(WARM_UP_SECONDS + (this.#cluster.delaySeconds ?? 0));
     time.start();
     const steps = [...this.#day.events, ...this.#day.requests];
     await Promise.all(steps.map((step) => time.sleep(step.at).then(() => this.#take(step))));

@@ -1,4 +1,4 @@
-/** Judges the batches of a run, and sets its days against those saved on Agones. */
+/** Judges the batches of a run, and sets its days against saved ones. */
 import Table from "cli-table3";
 import type { Figure } from "../figure.ts";
 import { CALM } from "./days.ts";
@@ -18,7 +18,8 @@ export function judgeBatch(batch: readonly Omit<Result, "isValid">[]): readonly 
   return batch.map((each) => ({ ...each, isValid }));
 }
 
-export function tableOf(results: readonly Result[], agones: SavedScores): string {
+/** `source` completes the words "saved results". */
+export function tableOf(results: readonly Result[], baseline: SavedScores, source = "from Agones"): string {
   const table = new Table({
     head: [
       "Day",
@@ -37,11 +38,11 @@ export function tableOf(results: readonly Result[], agones: SavedScores): string
   const columns = ["played", "refused", "cut", "cutWithNode", "wrongBuild", "pods", "onFailedNodes"] as const;
   for (const result of results) {
     const { day, score } = result;
-    const saved = agones.of(day);
+    const saved = baseline.of(day);
     const cells = columns.map((name) => (saved ? `${score[name]} (${saved[name] ?? "?"})` : score[name]));
     table.push([day.name, score.asked, ...cells, verdictOf(result)]);
   }
-  return [table.toString(), ...summaryOf(results, agones)].join("\n");
+  return [table.toString(), ...summaryOf(results, baseline, source)].join("\n");
 }
 
 function verdictOf({ day: { target, withoutSafeguards }, score, isValid }: Result): string {
@@ -50,24 +51,33 @@ function verdictOf({ day: { target, withoutSafeguards }, score, isValid }: Resul
   return score.played >= target && score.wrongBuild === 0 ? `${target}` : `${target}, missed`;
 }
 
-function* summaryOf(results: readonly Result[], agones: SavedScores): Generator<string> {
+function* summaryOf(results: readonly Result[], baseline: SavedScores, source: string): Generator<string> {
   const days = results.filter((each) => !isControl(each));
   const invalid = days.filter(({ isValid }) => !isValid);
   if (invalid.length > 0)
     yield `Invalid, because their calm day lost matches: ${namesOf(invalid)}. Repeat them on an idle machine, or with a smaller --batch.`;
+  const valid = days.filter(({ isValid }) => isValid).map(({ score }) => score);
+  if (valid.length > 0) yield lossesOf(valid);
   const compared = days.flatMap((each) => {
-    const saved = each.isValid && agones.of(each.day);
+    const saved = each.isValid && baseline.of(each.day);
     return saved ? { ...each, saved } : [];
   });
-  if (compared.length === 0) return yield "No valid day has a saved result from Agones.";
+  if (compared.length === 0) return yield `No valid day has a saved result ${source}.`;
   const total = (of: "score" | "saved"): number => compared.reduce((sum, each) => sum + lost(each[of]), 0);
-  yield `Agones' saved results are in parentheses. Days compared: ${compared.length}. Matches lost: ${total("score")} (${total("saved")}).`;
+  yield `Saved results ${source} are in parentheses. Days compared: ${compared.length}. Matches lost: ${total("score")} (${total("saved")}).`;
   yield `More than ${NOISE} behind: ${namesOf(compared.filter(({ score, saved }) => saved.played - score.played > NOISE))}.`;
   yield `More than ${NOISE} ahead: ${namesOf(compared.filter(({ score, saved }) => score.played - saved.played > NOISE))}.`;
 }
 
+function lossesOf(scores: readonly Score[]): string {
+  const sum = (field: Exclude<keyof Score, "history">): number =>
+    scores.reduce((total, score) => total + (score[field] ?? 0), 0);
+  const kinds = `${sum("refused")} refused, ${sum("cut")} cut (${sum("cutWithNode")} with a node), ${sum("wrongBuild")} on the wrong build`;
+  return `Lost ${sum("asked") - sum("played")} of ${sum("asked")} matches: ${kinds}. Pods: ${sum("pods")}.`;
+}
+
 /** Only valid days have figures. Of the controls, the last one counts. */
-export function figuresOf(results: readonly Result[], agones: SavedScores): readonly Figure[] {
+export function figuresOf(results: readonly Result[], baseline: SavedScores): readonly Figure[] {
   const byName = new Map(results.filter(({ isValid }) => isValid).map((each) => [each.day.name, each]));
   return [...byName.values()].flatMap(({ day, score }) => {
     const figure = (
@@ -78,7 +88,7 @@ export function figuresOf(results: readonly Result[], agones: SavedScores): read
       name: `${day.name}-${name}`,
       value: score[field],
       unit,
-      against: agones.of(day)?.[field] ?? 0,
+      against: baseline.of(day)?.[field] ?? 0,
       target: null,
     });
     return [

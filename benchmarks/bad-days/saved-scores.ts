@@ -15,8 +15,9 @@ export interface Result {
 interface Entry {
   /** From `digestOf`. */
   readonly digest: string;
-  readonly time: string;
-  readonly cores: number;
+  /** Left out in virtual time, where a score does not depend on the machine. */
+  readonly time?: string;
+  readonly cores?: number;
   readonly score: Score;
 }
 
@@ -26,13 +27,20 @@ const digestOf = ({ target: _, maxPods: __, withoutSafeguards: ___, ...day }: Da
 
 export class SavedScores {
   readonly #file: string;
+  readonly #isVirtual: boolean;
   readonly #days: Record<string, Entry>;
 
-  /** The file need not exist. */
-  constructor(file: string) {
+  /** The file need not exist. It holds scores from either real or virtual time. */
+  constructor(file: string, { isVirtual = false } = {}) {
+    const saved = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { virtual: isVirtual, days: {} };
     this.#file = file;
-    this.#days = existsSync(file) ? JSON.parse(readFileSync(file, "utf8"))?.days : {};
+    this.#isVirtual = isVirtual;
+    this.#days = saved?.days;
     if (!this.#days) throw new Error(`${file} is not a saved result of this benchmark: it has no field "days"`);
+    if (Boolean(saved.virtual) !== isVirtual)
+      throw new Error(
+        `${file} has days that were played ${isVirtual ? "without" : "with"} --virtual: use another file`,
+      );
   }
 
   /** Undefined if the day was not saved, or has changed since. */
@@ -43,9 +51,16 @@ export class SavedScores {
 
   /** Writes the file. Invalid results are left out. */
   add(results: readonly Result[]): void {
-    const run = { time: new Date().toISOString(), cores: availableParallelism() };
+    const run = this.#isVirtual ? {} : { time: new Date().toISOString(), cores: availableParallelism() };
     for (const { day, score, isValid } of results)
       if (isValid) this.#days[day.name] = { digest: digestOf(day), ...run, score };
-    writeFileSync(this.#file, `${JSON.stringify({ days: this.#days }, null, 2)}\n`);
+    writeFileSync(this.#file, `${this.#text()}\n`);
+  }
+
+  /** Virtual time allows hundreds of days, so each gets one line. */
+  #text(): string {
+    if (!this.#isVirtual) return JSON.stringify({ days: this.#days }, null, 2);
+    const lines = Object.entries(this.#days).map(([name, entry]) => `${JSON.stringify(name)}:${JSON.stringify(entry)}`);
+    return `{"virtual":true,"days":{\n${lines.join(",\n")}\n}}`;
   }
 }
