@@ -10,6 +10,8 @@ export interface PlantedBug {
   readonly breaks?: readonly string[];
   /** Seeds with all of these are tried first, which only saves time. */
   readonly likelyWith?: readonly Feature[];
+  /** For a combination that no seed draws: every run has exactly these. */
+  readonly features?: readonly Feature[];
   /** For a bug that the simulation cannot show: the test file that must fail instead. */
   readonly test?: string;
 }
@@ -182,7 +184,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     from: "update: (set, old) => reweigh(set, old, set),",
     to: "update: (set) => reweigh(set, set, set),",
     breaks: ["a rejected build is a last resort"],
-    likelyWith: ["canary", "undo"],
+    features: ["release", "canary", "undo", "keys"],
   },
   "no-fence": {
     effect: "a slow attempt is replaced without a fence",

@@ -2,14 +2,16 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { explore } from "../fault-simulation/explore/explore.ts";
-import { PLANTED_BUGS } from "./planted-bugs.ts";
+import { PLANTED_BUGS, type PlantedBug } from "./planted-bugs.ts";
 import type { Detection } from "./planted-search.ts";
 
-const controls = new Map<number, Promise<boolean>>();
+const controls = new Map<string, Promise<boolean>>();
 
 /** A seed that also fails without the bug proves nothing. */
-const passesWithoutBug = (seed: number): Promise<boolean> =>
-  controls.getOrInsertComputed(seed, async () => (await explore(seed)).failures.every(({ known }) => known));
+const passesWithoutBug = (seed: number, features: PlantedBug["features"]): Promise<boolean> =>
+  controls.getOrInsertComputed(`${seed} ${features}`, async () =>
+    (await explore(seed, features)).failures.every(({ known }) => known),
+  );
 
 async function search(name: string): Promise<{ readonly isFound: boolean; readonly detail: string }> {
   const detections: Detection[] = [];
@@ -19,7 +21,7 @@ async function search(name: string): Promise<{ readonly isFound: boolean; readon
   const { by, seed } = detections[0] ?? {};
   if (!by) return { isFound: false, detail: code === 0 ? `${PLANTED_BUGS[name]?.effect}` : "the search crashed" };
   if (seed === undefined) return { isFound: true, detail: `the test "${by}" fails` };
-  const isFound = await passesWithoutBug(seed);
+  const isFound = await passesWithoutBug(seed, PLANTED_BUGS[name]?.features);
   return { isFound, detail: `seed ${seed} ${isFound ? `breaks "${by}"` : "also fails without the bug"}` };
 }
 

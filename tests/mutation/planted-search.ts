@@ -21,7 +21,9 @@ async function searchSeeds(bug: PlantedBug): Promise<Detection | undefined> {
   const { explore } = await import("../fault-simulation/explore/explore.ts");
   const missing = (seed: number): number => new Set(bug.likelyWith).difference(new Set(featuresOf(seed))).size;
   for (const seed of SEEDS.toSorted((a, b) => missing(a) - missing(b))) {
-    const failure = (await explore(seed)).failures.find(({ known, rule }) => !known && bug.breaks?.includes(rule));
+    const failure = (await explore(seed, bug.features)).failures.find(
+      ({ known, rule }) => !known && bug.breaks?.includes(rule),
+    );
     if (failure) return { by: failure.rule, seed };
   }
   return undefined;
