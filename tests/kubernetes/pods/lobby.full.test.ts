@@ -1,17 +1,14 @@
 /** The lobby example, on Agones' Node.js SDK, with three allocator replicas and a token. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { build } from "esbuild";
 import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { playEvening, policyOf, SERVERS_PER_REGION } from "#tests/process-harness/lobby-evening.ts";
 import { LOBBY_EXAMPLE, playLobbies } from "#tests/process-harness/lobby-example.ts";
-import { createLayer } from "../../../tools/images/archive.ts";
-import { runtimeFiles } from "../../../tools/images/images.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
-import { loadImages } from "../pod-cluster/start.ts";
+import { loadLobbyGame } from "../pod-cluster/lobby-game.ts";
 
 const cluster = await PodCluster.connect();
 
@@ -22,18 +19,6 @@ const US = "lobby-us";
 /** Each region is a namespace. Requests for `us` are forwarded through the allocator's Service. */
 const NAMESPACES: Readonly<Record<string, string>> = { eu: "default", us: US };
 let env: Readonly<Record<string, string>>;
-
-async function loadGameImage() {
-  const { outputFiles } = await build({
-    ...{ entryPoints: [join(LOBBY_EXAMPLE, "game.ts")], bundle: true, write: false, platform: "node", format: "esm" },
-    banner: { js: 'const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);' },
-  });
-  const game = createLayer(new Map([["/game.mjs", Buffer.from(outputFiles![0]!.contents)]]));
-  const image = { name: "example.com/lobby-game:1", entrypoint: ["node", "/game.mjs"], user: "1000" };
-  await loadImages(cluster.sandbox, [
-    { ...image, env: ["LISTEN_ADDRESS=0.0.0.0"], layers: [createLayer(runtimeFiles()), game] },
-  ]);
-}
 
 async function exposeReplicas(): Promise<void> {
   const pods = await cluster.podsOf("allocator");
@@ -57,7 +42,7 @@ async function exposeReplicas(): Promise<void> {
 
 beforeAll(async () => {
   await cluster.reset();
-  await loadGameImage();
+  await loadLobbyGame(cluster.sandbox);
   await cluster.apply({ apiVersion: "v1", kind: "Namespace", metadata: { name: US } });
   await cluster.install(
     "agones.allocator.replicas=3",
