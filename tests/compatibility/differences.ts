@@ -1,7 +1,7 @@
 /** Where the previous release's tests may differ from this checkout. See maintainers/releasing.md. */
 import type { Difference, Edit } from "./edits.ts";
 
-export const SINCE = "0.7.0";
+export const SINCE = "0.8.0";
 
 /** Each makes a test expect the new behaviour. */
 export const DIFFERENCES: readonly Difference[] = [];
