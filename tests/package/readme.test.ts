@@ -56,7 +56,7 @@ test.runIf(canUnshare)("the README's local commands and code work in order", asy
       } else if (hasKubectl || !script.startsWith("kubectl")) output += await succeeds(beside(script));
     }
   }
-  expect(output).toContain("Welcome to dunes");
+  expect(output).toMatch(/Welcome to dunes\s+Completed\n/);
   await succeeds(beside("npx stadion rollout status packaged-game"));
   // Under the first fleet's name, the manifest's servers replace those of `run`, and serve the same matchmaker.
   const manifest = "examples/arena/fleet.yaml";
