@@ -11,7 +11,7 @@ import { listen } from "#net/http/listen.ts";
 import { intermediateCa } from "#net/testing/intermediate-ca.ts";
 import type { KeyAndCertificate } from "#net/tls/self-signed.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
-import { systemClock as clock } from "#runtime/clock.ts";
+import { type Clock, systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -35,12 +35,12 @@ const trusting = published({
   "requestheader-allowed-names": '["front-proxy-client"]',
 });
 
-async function serve(client: Pick<Reader, "get"> = trusting) {
+async function serve(client: Pick<Reader, "get"> = trusting, pollClock: Clock = clock) {
   const seen: ApiRequest[] = [];
   const released = Promise.withResolvers<void>();
   let current: KeyAndCertificate = first;
   const listeners: ((next: KeyAndCertificate) => void)[] = [];
-  const frontProxy = createFrontProxy({ client, clock, log });
+  const frontProxy = createFrontProxy({ client, clock: pollClock, log });
   const draining = new AbortController();
   const server = createExtensionsServer({
     handler: async (asked) => {
@@ -184,6 +184,8 @@ test("the aggregated API returns 401 without a trusted certificate, an allowed n
   expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER, as: untrusted })).status).toBe(401);
   expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER, as: wrongName })).status).toBe(401);
   expect((await ask(port, { ...ALLOCATE, as: proxy })).status).toBe(401);
+  for (const method of ["PUT", "PATCH", "DELETE"])
+    expect((await ask(port, { ...ALLOCATE, method, headers: PROXIED_USER })).status).toBe(401);
   expect(seen).toEqual([]);
 });
 
@@ -218,6 +220,20 @@ test("the authentication ConfigMap is retried after a failure, and reloaded late
   expect(changed).toHaveBeenCalledTimes(2);
   stop.abort();
   await running;
+});
+
+test.each([
+  ["its name", { "requestheader-allowed-names": '["successor"]' }],
+  ["its CA", { "requestheader-client-ca-file": "" }],
+])("a front proxy loses access when %s is removed from the authentication ConfigMap", async (_, change) => {
+  const time = new FakeClock();
+  const data = { "requestheader-client-ca-file": proxies.certificate };
+  const { port } = await serve(published(data), time);
+  const allocate = async () => (await ask(port, { ...ALLOCATE, as: proxy, headers: PROXIED_USER })).status;
+  expect(await allocate()).toBe(200);
+  Object.assign(data, change);
+  await time.advance(60_000);
+  expect(await allocate()).toBe(401);
 });
 
 test("accepts an admission review of 6 MiB, and refuses one of 8 MiB", async () => {

@@ -6,20 +6,22 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { TOKEN_PREFIX } from "#api/allocation/token.ts";
+import { ALLOCATORTOKENS, TOKEN_PREFIX } from "#api/allocation/token.ts";
 import { MAX_REJECTED_REQUESTS, UNAUTHENTICATED_MS } from "#net/connect/peer.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { ClientTrust } from "#net/tls/trust-anchors.ts";
 import { Health } from "#proto/gen/grpc/health/v1/health_pb.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { silentLogger } from "#runtime/logger.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { allocatedAs, HeldAllocator, openTestCluster } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, bearer, identity, MUTUAL_TLS, openGuardedService } from "#tests/process-harness/guarded-service.ts";
 import { hasLeft } from "../call.ts";
 import type { Allocate } from "../outcome.ts";
-import { RECHECK_MS } from "./access.ts";
+import { Access, RECHECK_MS } from "./access.ts";
 import { authenticate } from "./authenticate.ts";
 
 const UNKNOWN = TOKEN_PREFIX + "0".repeat(64);
@@ -131,6 +133,21 @@ describe.each(["revoked", "expired"])("a token that is %s", (how) => {
   );
 });
 
+test("a request that has waited through several checks fails once its token loses the namespace", async () => {
+  const [held, { client }] = [new HeldAllocator(), await openTestCluster([])];
+  const { port, create, clock } = await openGuardedService({ client, allocate: held.allocate });
+  const waiting = postAllocation(port, { ...DEFAULT, waitSeconds: 30 }, bearer(await create("lobby")));
+  const { signal } = await held.call(0);
+  await clock.advance(3 * RECHECK_MS);
+  expect(signal.aborted).toBe(false);
+  await client.patch(ALLOCATORTOKENS, "", "lobby", { type: "merge", patch: { spec: { namespaces: ["other"] } } });
+  // The watch delivers in order, so the change has arrived once a later token has.
+  await create("later");
+  await clock.advance(RECHECK_MS);
+  expect(signal.aborted).toBe(true);
+  expect(await waiting).toMatchObject({ status: 403 });
+});
+
 describe("a caller without credentials", () => {
   test("is refused before it sends its body, also when no token exists, and cannot check health", async () => {
     const { port } = await open();
@@ -223,6 +240,15 @@ test.each([
   const tokens = { store: { isLoaded: true, find: () => undefined }, behindTlsProxy };
   const peer = { address, certificate: undefined };
   expect(authenticate(bearer(UNKNOWN), peer, { tokens, isEncrypted, now: 0 })).toMatchObject({ reason });
+});
+
+test("a listener without TLS refuses a token from another machine", () => {
+  const tokens = { store: { isLoaded: true, find: () => undefined } };
+  const access = new Access({ tokens, gates, clock: systemClock, log: silentLogger });
+  const peer = { address: "192.0.2.1", rejected() {} };
+  expect(JSON.stringify(access.identify(bearer(UNKNOWN) as never, {} as never, peer as never))).toContain(
+    "only over TLS",
+  );
 });
 
 test("until the tokens are loaded, a token gets a retryable error and a certificate works", async () => {

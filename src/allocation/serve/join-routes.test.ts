@@ -1,5 +1,6 @@
 /** `JoinMatch` over gRPC and REST. */
 import { expect, test } from "vitest";
+import { ALLOCATORTOKENS } from "#api/allocation/token.ts";
 import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { allocatorOf, editServer, lobbyServer, matchCaller } from "#tests/controller-harness/matches.ts";
@@ -66,4 +67,20 @@ test("revoking a token ends its join that waits for a load", async () => {
   await clock.advance(RECHECK_MS);
   expect(await joining).toMatchObject({ status: 401 });
   await load();
+});
+
+test("taking the namespace from a token ends its join that waits for a load", async () => {
+  const { matches, arrival, load, ...cluster } = await loading();
+  const { port, create, clock } = await openGuardedService(cluster, { matches });
+  const joining = postAllocation(port, join, { ...bearer(await create("backend")), path });
+  await arrival;
+  await cluster.client.patch(ALLOCATORTOKENS, "", "backend", {
+    type: "merge",
+    patch: { spec: { namespaces: ["other"] } },
+  });
+  // The watch delivers in order, so the change has arrived once a later token has.
+  await create("later");
+  await clock.advance(RECHECK_MS);
+  await load();
+  expect(await joining).toMatchObject({ status: 403 });
 });

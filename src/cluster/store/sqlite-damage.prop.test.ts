@@ -10,10 +10,11 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SqliteDatabase } from "./sqlite-database.ts";
-import { StoreError, type StoreWrite } from "./store.ts";
+import { revisionHeadroom, StoreError, type StoreWrite } from "./store.ts";
 
 const files = ["objects.db", "objects.db-wal", "objects.marker"];
 const root = mkdtempSync(join(tmpdir(), "stadion-damage-"));
@@ -171,6 +172,30 @@ describe("a damaged data folder", () => {
     );
     expect(outcomes.prefix).toBeGreaterThan(10);
     expect(outcomes.damaged).toBeGreaterThan(10);
+  });
+
+  test.each([
+    ["a changed value", "UPDATE objects SET value = x'00' WHERE id = (SELECT min(id) FROM objects)"],
+    ["a lost row", "DELETE FROM objects WHERE id = (SELECT min(id) FROM objects)"],
+    ["lost tables", "DROP TABLE objects; DROP TABLE state"],
+  ])("fails with StoreDamaged for %s in a file that SQLite finds valid", (_, statement) => {
+    const edited = join(root, "edited");
+    copy(images[2]!.folder, edited);
+    const file = new DatabaseSync(join(edited, "objects.db"));
+    file.exec(statement);
+    file.close();
+    expect(attempt(edited)).toMatchObject({ code: "StoreDamaged" });
+  });
+
+  test("reuses no revision of a write-ahead log that is lost", () => {
+    const [live, lost] = [join(root, "ahead"), join(root, "ahead-lost")];
+    const database = new SqliteDatabase(live);
+    const revision = database.firstRevision + 5 * revisionHeadroom;
+    database.commit([{ key: "/pods/default/a", revision, value: new Uint8Array(1) }]);
+    copy(live, lost);
+    database.close();
+    rmSync(join(lost, "objects.db-wal"));
+    expect(attempt(lost)).toEqual({ rows: {}, next: expect.toSatisfy((next) => next > revision) });
   });
 
   test("opens to the last checkpoint when its write-ahead log is missing", () => {

@@ -223,6 +223,19 @@ describe("openSqliteStore", () => {
     expect(turns).toBeGreaterThanOrEqual(9);
   });
 
+  test("of overlapping commits, only the failed one is refused, and none of its rows is stored", async () => {
+    const store = await open(newFolder());
+    const row = (name: string, revision = store.firstRevision) => ({
+      key: `/pods/default/${name}`,
+      revision,
+      value: bytes(`[${name}]`).subarray(1, -1),
+    });
+    // SQLite refuses a revision that is no integer.
+    const results = await Promise.allSettled([store.commit([row("a"), row("b", 0.5)]), store.commit([row("c")])]);
+    expect(results).toMatchObject([{ reason: { code: "StoreWriteFailed" } }, { status: "fulfilled" }]);
+    expect(await rowsOf(store)).toEqual([{ ...row("c"), value: bytes("c") }]);
+  });
+
   test("refuses commits after close", async () => {
     const store = await open(newFolder());
     await store.close();

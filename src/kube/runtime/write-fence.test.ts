@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
+import type { Method } from "#api/meta/exchange.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { retryingTransport } from "../transport/retrying-transport.ts";
 import { throttledTransport } from "../transport/throttled-transport.ts";
@@ -38,13 +39,15 @@ async function start(burst: number) {
       paused += ms;
     },
     read: () => http.exchange({ method: "GET", path: "/read" }),
-    send: (path: string, method: "PUT" | "GET" = "PUT") => transport.exchange({ method, path }).catch((error) => error),
+    send: (path: string, method: Method = "PUT", signal?: AbortSignal) =>
+      transport.exchange({ method, path, signal }).catch((error) => error),
   };
 }
 
 test("a standby can read but not write, and can still become the leader", async () => {
   const { send, lead, received, responses } = await start(10);
-  expect(await send("/early")).toBeInstanceOf(LeadershipLost);
+  for (const method of ["POST", "PUT", "PATCH", "DELETE"] as const)
+    expect(await send("/early", method)).toBeInstanceOf(LeadershipLost);
   expect(await send("/read", "GET")).toEqual({});
   lead();
   const write = send("/write");
@@ -64,6 +67,16 @@ test("revocation ends writes that are in flight, waiting for a connection or rat
   await clock.advance(5000);
   await read();
   expect(received).toEqual(["/in-flight", "/read"]);
+});
+
+test("revocation also ends a write that has its own signal", async () => {
+  const { send, lead, fence, received, responses } = await start(1);
+  lead();
+  const write = send("/write", "PUT", new AbortController().signal);
+  await expect.poll(() => received).toEqual(["/write"]);
+  fence.revoke(new LeadershipLost("taken"));
+  responses[0]?.end("{}");
+  expect(await write).toBeInstanceOf(LeadershipLost);
 });
 
 test.each([
@@ -103,4 +116,20 @@ test("untilDeposed resolves with finished work, and rejects on revocation withou
   const running = untilDeposed(fence, new Promise(() => {}));
   fence.revoke(new LeadershipLost("taken"));
   await expect(running).rejects.toThrow("taken");
+});
+
+test("untilDeposed rejects if the fence was revoked before the work began", async () => {
+  const fence = new WriteFence(new FakeClock());
+  fence.revoke(new LeadershipLost("taken"));
+  await expect(untilDeposed(fence, Promise.resolve())).rejects.toThrow("taken");
+});
+
+test("an expired fence refuses a write without help from a transport", async () => {
+  const clock = new FakeClock();
+  const fence = new WriteFence(clock);
+  fence.extend(clock.monotonic() + 10_000);
+  await clock.advance(9_999);
+  expect(await fence.guard(async () => "written")).toBe("written");
+  await clock.advance(1);
+  await expect(fence.guard(async () => "written")).rejects.toBeInstanceOf(LeadershipLost);
 });

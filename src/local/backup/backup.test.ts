@@ -1,4 +1,5 @@
 import {
+  chmodSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -6,14 +7,15 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  watch,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { create, extract } from "tar";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { controllerReference } from "#api/meta/object.ts";
 import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
@@ -54,11 +56,12 @@ async function repacked(path: string, change?: (file: string) => void): Promise<
   return buffer(create({ cwd, gzip: true }, paths));
 }
 
-async function withDamagedDatabase(): Promise<Buffer> {
+/** An archive of one file, with a correct manifest. */
+async function withOnly(path: string): Promise<Buffer> {
   const cwd = newFolder();
-  mkdirSync(join(cwd, "store"));
-  writeFileSync(join(cwd, "store/objects.db"), "x".repeat(8192));
-  await writeArchive(cwd, ["store/objects.db"], join(cwd, "archive"));
+  mkdirSync(dirname(join(cwd, path)), { recursive: true });
+  writeFileSync(join(cwd, path), "x".repeat(8192));
+  await writeArchive(cwd, [path], join(cwd, "archive"));
   return readFileSync(join(cwd, "archive"));
 }
 
@@ -135,13 +138,32 @@ test.each<[string, () => Buffer | Promise<Buffer>, RegExp]>([
   ["an unknown file", () => repacked("notes", (file) => writeFileSync(file, "")), /unexpected entry "notes"/],
   ["a link", () => repacked("token", (file) => symlinkSync(archive, file)), /unexpected entry "token"/],
   ["a newer format", () => repacked("stadion-backup.json", (file) => writeFileSync(file, '{"format":2}')), /format 2/],
-  ["a damaged database", withDamagedDatabase, /database is damaged/],
+  ["a damaged database", () => withOnly("store/objects.db"), /database is damaged/],
+  ["an archive without a database", () => withOnly("token"), /objects.db is missing/],
+  ["a known name in another folder", () => withOnly("other/token"), /unexpected entry "other\/token"/],
+  [
+    "a certificate that the manifest does not list",
+    () => repacked("allocator/client-ca/added.crt", (file) => writeFileSync(file, "certificate")),
+    /added.crt fails its checksum/,
+  ],
 ])("restore refuses %s and changes nothing", async (_, content, message) => {
   const bad = join(home, "bad.tar.gz");
   writeFileSync(bad, await content());
   const empty = newFolder();
   for (const target of [empty, join(empty, "absent")]) await expect(restore(bad, target)).rejects.toThrow(message);
   expect(readdirSync(empty)).toEqual([]);
+});
+
+test("restore makes an existing folder private, and puts the token there last", { tags: "linux" }, async () => {
+  const target = newFolder();
+  chmodSync(target, 0o755);
+  const appeared = new Set<string | null>();
+  const watcher = watch(target, (_, name) => appeared.add(name));
+  onTestFinished(() => watcher.close());
+  await restore(archive, target);
+  expect(statSync(target).mode & 0o77).toBe(0);
+  await expect.poll(() => [...appeared]).toEqual(expect.arrayContaining(readdirSync(target)));
+  expect([...appeared].at(-1)).toBe("token");
 });
 
 test("restore refuses a folder that is not empty", async () => {
