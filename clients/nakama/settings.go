@@ -141,6 +141,8 @@ func (m *FleetManager) checkSettings(ctx context.Context) error {
 		return fmt.Errorf("check STADION_NAMESPACE: %w", err)
 	case reason == "BAD_POLICY":
 		return fmt.Errorf("check STADION_MULTI_CLUSTER: %w", err)
+	case reason == "INVALID_REQUEST" && m.settings.isMultiCluster:
+		// A policy leads to another cluster, which takes no dry run. The fleet may exist only there.
 	case errors.Is(err, allocator.ErrNotAuthorized):
 		return fmt.Errorf("check %s, and STADION_CA_FILE, STADION_NAMESPACE and STADION_URL: %w", credentials, err)
 	case err != nil && !errors.Is(err, allocator.ErrNoServer):

@@ -33,6 +33,26 @@ const FLEETS = [
   fleet("launched", 1, { launch: { when: "Allocated", parameters: [{ name: "PASSWORD", private: true }] } }, COMMAND),
 ];
 
+/** A namespace without fleets, whose only policy leads to another cluster. No test allocates there. */
+const HUB = [
+  { apiVersion: "v1", kind: "Namespace", metadata: { name: "hub" } },
+  {
+    apiVersion: "multicluster.agones.dev/v1",
+    kind: "GameServerAllocationPolicy",
+    metadata: { name: "far", namespace: "hub" },
+    spec: {
+      priority: 1,
+      weight: 1,
+      connectionInfo: {
+        clusterName: "far",
+        namespace: "default",
+        secretName: "none",
+        allocationEndpoints: ["127.0.0.1:1"],
+      },
+    },
+  },
+];
+
 describe.runIf(isSelected(NAKAMA_ID))(NAKAMA_ID, () => {
   const workspace = new Workspace(NAKAMA_ID);
   const scenarios = workspace.path("scenarios");
@@ -44,9 +64,11 @@ describe.runIf(isSelected(NAKAMA_ID))(NAKAMA_ID, () => {
   test("creates, lists, joins and ends matches", { timeout: 300_000 }, async () => {
     const lobby = [process.execPath, join(ROOT, "examples/lobby/game.ts")];
     await cluster.stadion(["images", "add", "example.com/lobby-game", "--", ...lobby]);
-    await cluster.stadion("apply -f -", { input: FLEETS.map((each) => JSON.stringify(each)).join("\n---\n") });
+    await cluster.stadion("apply -f -", {
+      input: [...FLEETS, ...HUB].map((each) => JSON.stringify(each)).join("\n---\n"),
+    });
     const token = async (name: string, permissions: string) =>
-      (await cluster.stadion(`token create ${name} --namespace default --allow ${permissions}`)).trim();
+      (await cluster.stadion(`token create ${name} --namespace default --namespace hub --allow ${permissions}`)).trim();
     const env = {
       ALLOCATOR_URL: JSON.parse(await cluster.stadion("status -o json")).allocatorUrl,
       TOKEN: await token("nakama", "read,end"),

@@ -67,6 +67,13 @@ func TestRefusedSettingIsLogged(t *testing.T) {
 	equal(t, newNode(t, "empty", env{"STADION_WAIT_SECONDS": "600"}).log.String(), "")
 }
 
+func TestSettingsAreCheckedWithAnotherCluster(t *testing.T) {
+	t.Parallel()
+	hub := env{"STADION_NAMESPACE": "hub", "STADION_MULTI_CLUSTER": "true"}
+	equal(t, newNode(t, "elsewhere", hub).log.String(), "")
+	contains(t, newNode(t, "elsewhere", hub, env{"STADION_TOKEN": os.Getenv("TOKEN_WITHOUT_END")}).log, `"read" and "end"`)
+}
+
 func TestWrongArgumentsAreRefused(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, "empty", withSeats, env{"STADION_LABELS": "mode"})
