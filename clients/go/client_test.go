@@ -84,3 +84,13 @@ func TestDurationsNeedAUnit(t *testing.T) {
 }
 
 func second[T any](_ T, err error) error { return err }
+
+func TestNamesOfOneMatchAreEqual(t *testing.T) {
+	allocated := allocator.Allocation{Name: "a", MatchUID: "u", Source: "local"}
+	found := allocator.Match{Name: "a", MatchUID: "u"}
+	// Like a caller's literal without field names, this stops compiling if MatchName gains a field.
+	name := allocator.MatchName(struct{ MatchID, Fleet, World, Region, Namespace, Name, MatchUID, Endpoint string }{Name: "a", MatchUID: "u"})
+	if allocated.MatchName() != name || found.MatchName() != name {
+		t.Errorf("got %v and %v, want %v", allocated.MatchName(), found.MatchName(), name)
+	}
+}

@@ -38,7 +38,7 @@ const (
 type EndHandlers struct {
 	// Open returns the stored results of the matches that the backend believes open. Each needs Name and MatchUID.
 	// Its context ends after the client's Timeout.
-	Open func(ctx context.Context) ([]MatchName, error)
+	Open func(ctx context.Context) ([]*Allocation, error)
 	// OnEnd gets the end of one result, with that result's MatchID. An error ends the loop.
 	OnEnd func(end *Match) error
 	// OnError gets each problem that keeps results open, about once a minute while it lasts. about names one result, or the

@@ -11,18 +11,16 @@ type MatchName struct {
 	MatchID, Fleet, World, Region, Namespace, Name, MatchUID string
 	// Endpoint is the URL to ask first, if it is one of the client's.
 	Endpoint string
-	// Source is that of an Allocation. Only EndedMatches uses it.
-	Source string
 }
 
 // MatchName names this match and no other, also after the Allocation was stored.
 func (a *Allocation) MatchName() MatchName {
-	return MatchName{a.MatchID, a.Fleet, a.World, a.Region, a.Namespace, a.Name, a.MatchUID, a.Endpoint, a.Source}
+	return MatchName{a.MatchID, a.Fleet, a.World, a.Region, a.Namespace, a.Name, a.MatchUID, a.Endpoint}
 }
 
 // MatchName names this match and no other.
 func (m *Match) MatchName() MatchName {
-	return MatchName{m.MatchID, m.Fleet, m.World, m.Region, m.Namespace, m.Name, m.MatchUID, m.Endpoint, ""}
+	return MatchName{m.MatchID, m.Fleet, m.World, m.Region, m.Namespace, m.Name, m.MatchUID, m.Endpoint}
 }
 
 // Match has the fields of an Allocation, but an address and ports only while it runs.

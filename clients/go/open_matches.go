@@ -12,7 +12,7 @@ const maxNameLength = 255
 type place struct{ endpoint, namespace, region, source string }
 
 func (p place) name() MatchName {
-	return MatchName{Endpoint: p.endpoint, Namespace: p.namespace, Region: p.region, Source: p.source}
+	return MatchName{Endpoint: p.endpoint, Namespace: p.namespace, Region: p.region}
 }
 
 // group has the results that share a place.
@@ -25,14 +25,16 @@ type group struct {
 }
 
 // toGroups reports the results that cannot be checked, and leaves them out.
-func (c *Client) toGroups(results []MatchName, report func(error, MatchName)) map[place]*group {
+func (c *Client) toGroups(results []*Allocation, report func(error, MatchName)) map[place]*group {
 	groups := map[place]*group{}
-	for _, r := range results {
+	for _, result := range results {
+		result = cmp.Or(result, &Allocation{})
+		r := result.MatchName()
 		if r.Name == "" || r.MatchUID == "" || max(len(r.Name), len(r.MatchUID)) > maxNameLength {
 			report(invalid("the result has no valid Name or MatchUID: a client in another language may have stored it"), r)
 			continue
 		}
-		p := place{r.Endpoint, cmp.Or(r.Namespace, c.namespace), r.Region, r.Source}
+		p := place{r.Endpoint, cmp.Or(r.Namespace, c.namespace), r.Region, result.Source}
 		if groups[p] == nil {
 			groups[p] = &group{place: p, results: map[string][]MatchName{}}
 		}

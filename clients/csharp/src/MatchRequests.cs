@@ -25,8 +25,14 @@ public sealed record MatchName
     /// <summary>The URL to ask first. It is ignored unless it is one of the client's.</summary>
     public string? Endpoint { get; init; }
 
-    /// <summary>That of an Allocation. Only EndedMatchesAsync uses it.</summary>
+    /// <summary>That of an Allocation. Only EndedMatchesAsync uses it, and Equals ignores it.</summary>
     public string? Source { get; init; }
+
+    private object Identity => (MatchId, Fleet, World, Region, Namespace, Name, MatchUid, Endpoint);
+
+    public bool Equals(MatchName? other) => Identity.Equals(other?.Identity);
+
+    public override int GetHashCode() => Identity.GetHashCode();
 
     public static implicit operator MatchName(MatchServer result)
     {

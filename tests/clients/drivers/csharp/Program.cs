@@ -115,7 +115,12 @@ async Task Follow(JsonNode command, int id, int of)
 
 MatchName Load(JsonNode given)
 {
-    if ((int?)given["stored"] is { } stored) return StoreAndLoad(results[stored]);
+    if ((int?)given["stored"] is { } stored)
+    {
+        MatchName name = StoreAndLoad(results[stored]);
+        // A listed match has no source, and backends look it up among their allocations.
+        return new HashSet<MatchName> { name }.Contains(name with { Source = null }) ? name : throw new InvalidOperationException("names differ by source");
+    }
     return (string?)given["json"] is { } text ? JsonSerializer.Deserialize<Allocation>(text, plain)! : Read<MatchName>(given["match"]);
 }
 

@@ -145,12 +145,12 @@ func load(ctx context.Context, given allocator.MatchName, id int) allocator.Matc
 func follow(ctx context.Context, c command, client *allocator.Client) error {
 	send := func(event map[string]any) { write(map[string]any{"id": c.ID, "event": event}) }
 	return client.EndedMatches(ctx, allocator.EndHandlers{
-		Open: func(ctx context.Context) (names []allocator.MatchName, err error) {
+		Open: func(ctx context.Context) (results []*allocator.Allocation, err error) {
 			text, _ := os.ReadFile(c.File)
 			file := convert[struct {
 				Fault   string
 				Results []struct {
-					Match  allocator.MatchName
+					Match  allocator.Allocation
 					Stored int
 					JSON   string
 				}
@@ -165,13 +165,13 @@ func follow(ctx context.Context, c command, client *allocator.Client) error {
 			for _, each := range file.Results {
 				if each.JSON != "" {
 					// A field that another language spells differently stays empty.
-					var loaded allocator.Allocation
-					_ = json.Unmarshal([]byte(each.JSON), &loaded)
-					each.Match = loaded.MatchName()
+					_ = json.Unmarshal([]byte(each.JSON), &each.Match)
+				} else if stored, ok := objects.Load(each.Stored); ok {
+					each.Match = convert[allocator.Allocation](stored)
 				}
-				names = append(names, load(ctx, each.Match, each.Stored))
+				results = append(results, &each.Match)
 			}
-			return names, nil
+			return results, nil
 		},
 		OnEnd: func(end *allocator.Match) error {
 			send(map[string]any{"end": describe(end)})
