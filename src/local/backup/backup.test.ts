@@ -166,6 +166,16 @@ test("restore makes an existing folder private, and puts the token there last", 
   expect([...appeared].at(-1)).toBe("token");
 });
 
+test("a backup has hidden certificates only if the allocator trusts them", async () => {
+  const [folder, target] = [newFolder(), newFolder()];
+  await restore(archive, folder);
+  for (const path of ["allocator/._ca.crt", "allocator/client-ca/.partner.crt"]) writeFileSync(join(folder, path), "");
+  await backUp(folder, `${folder}.tar.gz`);
+  await restore(`${folder}.tar.gz`, target);
+  expect(readdirSync(join(target, "allocator"))).toEqual(["client-ca"]);
+  expect(readdirSync(join(target, "allocator/client-ca"))).toEqual([".partner.crt", "own.crt"]);
+});
+
 test("restore refuses a folder that is not empty", async () => {
   const target = newFolder();
   writeFileSync(join(target, ".keep"), "");

@@ -41,10 +41,12 @@ export async function backUp(dataDir: string, archive: string): Promise<void> {
 }
 
 function credentialsOf(dataDir: string): readonly string[] {
+  // The allocator also trusts hidden certificates. An editor's lock can have such a name, but leads to no file.
+  const isTrusted = (folder: string, name: string): boolean =>
+    folder === CLIENT_CAS && /\.(crt|pem)$/.test(name) && existsSync(join(dataDir, folder, name));
   const entriesOf = (folder: string): string[] =>
     (follow(join(dataDir, folder))?.isDirectory() ? readdirSync(join(dataDir, folder)) : [])
-      // The allocator also trusts hidden certificates. An editor's lock can have such a name, but leads to no file.
-      .filter((name) => !name.startsWith(".") || (/\.(crt|pem)$/.test(name) && existsSync(join(dataDir, folder, name))))
+      .filter((name) => !name.startsWith(".") || isTrusted(folder, name))
       .map((name) => `${folder}/${name}`);
   const paths = ["token", "tls.crt", "tls.key", ...entriesOf("allocator"), ...entriesOf(CLIENT_CAS)];
   return paths.filter((path) => follow(join(dataDir, path))?.isFile());
