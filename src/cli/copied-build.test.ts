@@ -170,7 +170,8 @@ test.for([
   await release();
   const before = await mapping();
   change();
-  const next = (...flags: string[]) => run(["run", "--timeout=0", "--name=arena", ...flags, "--", "./game"]);
+  // The new argument starts a rollout, even if the files are the same.
+  const next = (...flags: string[]) => run(["run", "--timeout=0", "--name=arena", ...flags, "--", "./game", "-v"]);
   const { code, err } = await next(`--copy=${folder}`);
   expect([code, await mapping()]).toEqual([1, before]);
   expect(err).toContain(`${folder}/world leads to ${join(home, folder, "../world")}, where`);
@@ -181,6 +182,20 @@ test.for([
   process.chdir(home);
   expect((await next(`--copy=${folder}`)).code).toBe(ACCEPTED);
   expect((await mapping())?.snapshot?.links).toEqual([]);
+});
+
+test("a run that replaces no server only warns while the saves are away, and the link stays guarded", async () => {
+  const { release, fleet } = await setUp();
+  mkdirSync("world");
+  symlinkSync("../world", "build/world");
+  await release();
+  const { template } = (await fleet()).spec;
+  renameSync("world", "away");
+  expect(await release()).toMatchObject({ code: ACCEPTED, err: expect.stringMatching(/^Warning: .*no saves/) });
+  expect(await release(["./game", "--new-flag"])).toMatchObject({ code: 1, err: expect.stringContaining("no saves") });
+  rmSync("build/world");
+  expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("no longer a link") });
+  expect((await fleet()).spec.template).toEqual(template);
 });
 
 test("apply and undo refuse a link that leads nowhere, and apply's advice works", async () => {

@@ -19,6 +19,7 @@ import type { Client } from "#kube/client.ts";
 import { statOf } from "#operations/builds.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
 import type { FolderMapping } from "#operations/local-folder.ts";
+import { withRecordedLinks } from "#operations/snapshots/links.ts";
 import { serverImages, usedImages } from "#operations/used-images.ts";
 import { interpreterName } from "#runtime/program-path.ts";
 
@@ -51,8 +52,9 @@ export async function chooseRunImage(
   const stored = map[running];
   // The node agent runs its own wrapper, so a changed path to it is no reason to replace servers.
   const args = stored && wrapperArguments(stored);
-  const wanted =
-    args && deepEqual(args, wrapperArguments(requested)) ? { ...requested, command: stored.command } : requested;
+  const command = args && deepEqual(args, wrapperArguments(requested)) ? stored.command : requested.command;
+  const snapshot = requested.snapshot && withRecordedLinks(requested.snapshot, stored?.snapshot);
+  const wanted = { ...requested, command, ...(snapshot && { snapshot }) };
   if (current && stored && !stored.build && running === runImage(fleet, { ...wanted, build: undefined }))
     map[running] = { ...stored, build: await inferBuild(client, current, wanted.build) };
   const known = Object.keys(map).filter((image) => isRunImage(image, fleet) && deepEqual(map[image], wanted));

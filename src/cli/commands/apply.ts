@@ -115,7 +115,7 @@ async function requireSeparatingAgent({ agent, commandPrefix }: Session, conflic
   if (identity && !identity.separatesFolders)
     throw new StadionError(
       "Refused",
-      `${conflict}, and the running node agent (${identity.version}) cannot keep two folders apart. Give this fleet's image a new tag. Or restart the cluster with this version, and wait until "${commandPrefix} status" shows no pending upgrade`,
+      `${conflict}, and the running node agent (${identity.version}) cannot keep two folders apart. Give this fleet's image a new tag, or apply both fleets from one folder in one command. Or restart the cluster with this version, and wait until "${commandPrefix} status" shows no pending upgrade`,
     );
 }
 

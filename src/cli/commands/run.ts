@@ -137,13 +137,14 @@ async function run(
     const typed = typedCommand(command, options);
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
-    await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
+    const preview = await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
     const release = {
       dataDir: session.dataDir,
       command: gameCommand,
       fleet: before,
       running: previous?.snapshot,
       withoutCopy: `release once without --copy, from the folder ${copied?.folder}`,
+      isUnchanged: !preview.replacesServers && previous?.snapshot?.id === build?.snapshot.id,
     };
     for (const warning of build ? await checkRelease(build, release) : []) terminal.err(`Warning: ${warning}`);
     await build?.keep();

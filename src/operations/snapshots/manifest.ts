@@ -15,6 +15,7 @@ import { gameOf } from "../images.ts";
 import { listRevisions, rollbackWarning } from "../rollout.ts";
 import { usedImages } from "../used-images.ts";
 import { checkRelease } from "./check-release.ts";
+import { withRecordedLinks } from "./links.ts";
 import { pathProblem, variableWarnings } from "./paths.ts";
 import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
 
@@ -114,9 +115,7 @@ export async function snapshotMapping(
     isUnchanged: keepsServers && running?.snapshot?.id === build.snapshot.id,
   };
   for (const warning of await checkRelease(build, release)) options.warned(warning);
-  // A linked folder may be away while another fleet with this snapshot is applied.
-  const links = [...new Set([...(released?.links ?? []), ...(build.snapshot.links ?? [])])];
-  const snapshot = { ...build.snapshot, links };
+  const snapshot = withRecordedLinks(build.snapshot, released);
   const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };
   return { mapping, keep: build.keep };
 }
