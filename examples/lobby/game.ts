@@ -11,6 +11,8 @@ import AgonesSDK from "@google-cloud/agones-sdk";
 interface Sdk {
   connect(): Promise<void>;
   ready(): Promise<unknown>;
+  getGameServer(): Promise<GameServer>;
+  setLabel(key: string, value: string): Promise<unknown>;
   health(onError: (error: unknown) => void): void;
   watchGameServer(callback: (gameServer: GameServer) => void, onError: (error: unknown) => void): void;
   readonly beta: Record<"listContains" | "appendListValue" | "deleteListValue", ListCall>;
@@ -73,6 +75,8 @@ const watch = (): void => sdk.watchGameServer(onChange, () => setTimeout(watch, 
 
 process.on("SIGTERM", () => process.exit());
 await sdk.connect();
+// For a matchmaker that finds a returning player's server with a selector, as it must on Agones.
+await sdk.setLabel("name", (await sdk.getGameServer()).objectMeta.name);
 watch();
 setInterval(() => sdk.health(console.error), 1000);
 createServer((socket) => void serve(socket.on("error", () => {})).catch(console.error)).listen(

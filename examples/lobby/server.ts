@@ -5,7 +5,7 @@
  *     world=NAME    opens or joins a named world
  *     code=NAME     only joins it
  *     region=NAME   chooses the region
- *     ticket=VALUE  replaces `size` for players who return, once for each
+ *     ticket=VALUE  replaces `size` for players who have tickets, once for each
  *     from=SERVER   with match=UID, names the lobby that they return to
  *     lost=SERVER   avoids a server that no longer responds
  */
@@ -35,7 +35,8 @@ const stadion = new AllocatorClient({
   caFile: ALLOCATOR_CA_FILE,
 });
 
-function destination({ world }: Query): AllocateRequest {
+function destination({ world, code }: Query): AllocateRequest {
+  if (code !== undefined) return { world: code, selectors: [{ gameServerState: "Allocated" }], waitSeconds: 0 };
   if (world !== undefined) return { world };
   // A lobby that is running, or a new one. Named worlds do not match.
   return { selectors: [{ gameServerState: "Allocated" }, { gameServerState: "Ready" }] };
@@ -56,8 +57,9 @@ async function join(tickets: readonly string[], query: Query): Promise<object> {
   const seats = { players: tickets, holdSeconds: Number(HOLD_SECONDS) };
   const where = { fleet: "lobby", region: query.region };
   const request = { ...where, seats, multiCluster: MULTI_CLUSTER === "true", replaces: query.lost, waitSeconds: 5 };
+  // Only an allocation can avoid a lost server.
   const { name, matchUid, region, address, port } =
-    query.code === undefined
+    query.code === undefined || query.lost !== undefined
       ? ((await rejoin(query, seats)) ?? (await stadion.allocate({ ...request, ...destination(query) })))
       : await stadion.joinMatch({ ...where, world: query.code }, seats);
   // The rest of the result has the other players' tickets.

@@ -16,6 +16,7 @@ import type { AddressInfo } from "node:net";
 import {
   type Allocation,
   AllocatorClient,
+  type Match,
   MatchNotFoundError,
   NoServerError,
   ServerEndedError,
@@ -37,7 +38,7 @@ let lobby = new Map<ServerResponse, string>();
 
 const UNKNOWN: Reply = [404, { error: "no match has that ID" }];
 
-const directTo = ({ matchId, name, address, port }: Stored, players?: string[]): Reply => [
+const directTo = ({ matchId, name, address, port }: Stored | Match, players?: string[]): Reply => [
   200,
   { match: matchId, players, server: name, address, port },
 ];
@@ -102,8 +103,7 @@ async function replace(lost: Stored, matchId: string, servers: string[]): Promis
 async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
   const match = { fleet: FLEET, matchId };
   const stored = store.get(matchId)?.result;
-  if (!stored) return UNKNOWN;
-  if (route === "POST /replace") return replace(stored, matchId, servers);
+  if (route === "POST /replace") return stored ? replace(stored, matchId, servers) : UNKNOWN;
   // A confirmation that names its server stops at the first cluster that has it.
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") {
@@ -111,8 +111,11 @@ async function serveMatch(route: string, matchId: string, servers: string[]): Pr
     store.stop(matchId);
     return [200, { result: await stadion.endMatch(match) }];
   }
-  const { state, endReason } = await stadion.getMatch(stored);
-  return state === "Ended" ? [410, { error: `the match has ended: ${endReason}` }] : directTo(stored);
+  // A stored result is safer than an ID, which can have a second server after a failover.
+  const found = await stadion.getMatch(stored ?? match);
+  return found.state === "Ended"
+    ? [410, { error: `the match has ended: ${found.endReason}` }]
+    : directTo(stored ?? found);
 }
 
 /** An end repeats until its match is closed, so a restart loses none. */

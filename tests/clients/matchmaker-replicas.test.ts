@@ -66,6 +66,18 @@ test("after /end, players get no server, even if the match had ended before", { 
   await expect.poll(() => printed.toSorted(), POLL).toEqual(closed.toSorted());
 });
 
+test("a replica with a database of its own confirms, finds and ends a match", { tags: "slow" }, async () => {
+  const cluster = await Cluster.open("a");
+  const { start } = matchmakers(await cluster.serve(), { DATABASE: ":memory:" });
+  const [first, second] = [await start(), await start()];
+  const { match } = await pair(first);
+  expect(await post(second, `/confirm?match=${match}`)).toMatchObject({ status: 200 });
+  expect(await post(second, `/rejoin?match=${match}`)).toMatchObject({ status: 200, match, server: "a" });
+  expect(await post(second, `/end?match=${match}`)).toMatchObject({ status: 200, result: "Ended" });
+  expect(await post(second, `/rejoin?match=${match}`)).toMatchObject({ status: 410 });
+  expect(await post(second, "/rejoin?match=unknown")).toMatchObject({ status: 404 });
+});
+
 test("players who get another server are not refunded, and the others are, once", { tags: "slow" }, async () => {
   const cluster = await Cluster.open("a", "b", "c");
   const { start, printed } = matchmakers(await cluster.serve(), { GRACE_SECONDS: "1" });

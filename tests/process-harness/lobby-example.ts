@@ -74,6 +74,8 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   inCastle[0]!.socket.write("hello\n");
   expect(await inCastle[3]!.read()).toBe("hello");
 
+  expect(await ask(`code=castle&lost=${castle.name}`)).toMatchObject({ reason: "WORLD_UNAVAILABLE" });
+
   const three = await ask("size=3");
   const present = await arrive(three);
   expect(present.greeting).toMatch(/^Welcome to lobby-/);
