@@ -29,7 +29,7 @@ const allComparisons = (): readonly Comparison[] => [
   lostMatches(),
   savedFigure("Refused, of 1,500 joins to shared servers", "pod-burst", "pod-increments-refused"),
   savedFigure("Time for each successful join", "pod-burst", "pod-increment"),
-  savedFigure("API server: CPU time for a match", "pod-burst", "pod-match-api-server-cpu"),
+  savedFigure("API server: CPU time for a match, real Pods", "pod-burst", "pod-match-api-server-cpu"),
   savedFigure("Time for one allocation", "pod-burst", "pod-allocation-alone"),
   savedFigure("Time for each allocation in a burst", "pod-burst", "pod-allocation-burst"),
   savedFigure("CPU time to replace a server", "reuse", "replaced-match-cpu"),
