@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"stadion.dev/allocator"
@@ -149,8 +150,12 @@ func (m *FleetManager) checkSettings(ctx context.Context) error {
 		return fmt.Errorf("check STADION_URL: %w", err)
 	}
 	unused := m.nameOf(newMatchID())
-	_, readErr := m.client.GetMatch(ctx, unused)
+	// While another cluster is down, each of these takes all the time that it gets.
+	var readErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { _, readErr = m.client.GetMatch(ctx, unused) })
 	_, endErr := m.client.EndMatch(ctx, unused)
+	reading.Wait()
 	for _, err := range []error{readErr, endErr} {
 		if errors.Is(err, allocator.ErrNotAuthorized) {
 			return fmt.Errorf(`%s needs the permissions "read" and "end": %w`, credentials, err)

@@ -74,8 +74,6 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   inCastle[0]!.socket.write("hello\n");
   expect(await inCastle[3]!.read()).toBe("hello");
 
-  expect(await ask(`code=castle&lost=${castle.name}`)).toMatchObject({ reason: "WORLD_UNAVAILABLE" });
-
   const three = await ask("size=3");
   const present = await arrive(three);
   expect(present.greeting).toMatch(/^Welcome to lobby-/);
@@ -86,6 +84,9 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   for (const party of [two, three])
     expect(await returnTo(party), "a deleted ticket returns").toMatchObject({ name: party.name });
   expect(await ask("code=castle")).toMatchObject({ reason: "MATCH_FULL" });
+  const lost = `code=castle&lost=${castle.name}&from=${two.name}&match=${two.match}`;
+  expect(await ask(lost)).toMatchObject({ reason: "WORLD_UNAVAILABLE" });
+  expect((await serverOf(two)).metadata.labels).toMatchObject({ "agones.dev/sdk-name": two.name });
   expect(await ask("code=castel")).toMatchObject({ reason: "MATCH_NOT_FOUND" });
   expect(await ask("world=castle")).toMatchObject({ reason: "WORLD_FULL" });
 

@@ -19,6 +19,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { controllerReference } from "#api/meta/object.ts";
 import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
+import { run } from "#tests/process-harness/program.ts";
 import { writeArchive } from "./archive.ts";
 import { backUp, restore } from "./backup.ts";
 
@@ -174,6 +175,17 @@ test("a backup has hidden certificates only if the allocator trusts them", async
   await restore(`${folder}.tar.gz`, target);
   expect(readdirSync(join(target, "allocator"))).toEqual(["client-ca"]);
   expect(readdirSync(join(target, "allocator/client-ca"))).toEqual([".partner.crt", "own.crt"]);
+});
+
+test("a hidden certificate that cannot be read does not fail a backup", { tags: ["linux", "slow"] }, async () => {
+  const folder = newFolder();
+  await restore(archive, folder);
+  writeFileSync(join(folder, "allocator/client-ca/.old.crt"), "", { mode: 0 });
+  const script = `await (await import(${JSON.stringify(import.meta.resolve("./backup.ts"))})).backUp(...process.argv.slice(1))`;
+  const node = [process.execPath, "--input-type=module", "--eval", script, folder, `${folder}.tar.gz`];
+  const withoutPrivileges = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"];
+  const [file = "", ...args] = [...(process.getuid?.() === 0 ? withoutPrivileges : []), ...node];
+  expect(await run(file, args)).toMatchObject({ code: 0 });
 });
 
 test("restore refuses a folder that is not empty", async () => {

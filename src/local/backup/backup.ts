@@ -1,6 +1,6 @@
 /** Backs up and restores a data folder's objects and credentials. Pod state and logs describe processes, so they are left out. */
 
-import { existsSync, lstatSync, readdirSync, type Stats, statSync } from "node:fs";
+import { accessSync, constants, existsSync, lstatSync, readdirSync, type Stats, statSync } from "node:fs";
 import { access, chmod, cp, mkdir, mkdtempDisposable, readdir, rename, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
@@ -41,15 +41,24 @@ export async function backUp(dataDir: string, archive: string): Promise<void> {
 }
 
 function credentialsOf(dataDir: string): readonly string[] {
-  // The allocator also trusts hidden certificates. An editor's lock can have such a name, but leads to no file.
+  // The allocator also trusts hidden certificates, if it can read them. An editor's lock can have such a name, but leads to no file.
   const isTrusted = (folder: string, name: string): boolean =>
-    folder === CLIENT_CAS && /\.(crt|pem)$/.test(name) && existsSync(join(dataDir, folder, name));
+    folder === CLIENT_CAS && /\.(crt|pem)$/.test(name) && isReadable(join(dataDir, folder, name));
   const entriesOf = (folder: string): string[] =>
     (follow(join(dataDir, folder))?.isDirectory() ? readdirSync(join(dataDir, folder)) : [])
       .filter((name) => !name.startsWith(".") || isTrusted(folder, name))
       .map((name) => `${folder}/${name}`);
   const paths = ["token", "tls.crt", "tls.key", ...entriesOf("allocator"), ...entriesOf(CLIENT_CAS)];
   return paths.filter((path) => follow(join(dataDir, path))?.isFile());
+}
+
+function isReadable(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Returns undefined if nothing is at `path`. Throws for a link that leads nowhere, as to a disk that is not mounted. */

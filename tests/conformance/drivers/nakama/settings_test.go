@@ -68,7 +68,6 @@ func TestRefusedSettingIsLogged(t *testing.T) {
 }
 
 func TestSettingsAreCheckedWithAnotherCluster(t *testing.T) {
-	t.Parallel()
 	hub := env{"STADION_NAMESPACE": "hub", "STADION_MULTI_CLUSTER": "true"}
 	equal(t, newNode(t, "elsewhere", hub).log.String(), "")
 	contains(t, newNode(t, "elsewhere", hub, env{"STADION_TOKEN": os.Getenv("TOKEN_WITHOUT_END")}).log, `"read" and "end"`)
