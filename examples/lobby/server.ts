@@ -43,8 +43,8 @@ function destination({ world, code }: Query): AllocateRequest {
 }
 
 /** Undefined if the players need another lobby. The match UID keeps them out of whatever the server hosts next. */
-async function rejoin({ from, match, lost, code }: Query, seats: Seats): Promise<Match | undefined> {
-  if (from === undefined || from === lost || code !== undefined) return undefined;
+async function rejoin({ from, match, lost, world, code }: Query, seats: Seats): Promise<Match | undefined> {
+  if (from === undefined || from === lost || (world ?? code) !== undefined) return undefined;
   return stadion.joinMatch({ fleet: "lobby", name: from, matchUid: match }, seats).catch((error: unknown) => {
     const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
     const isOlderCluster = error instanceof InvalidRequestError && error.reason === "BAD_POLICY";
