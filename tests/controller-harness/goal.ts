@@ -20,7 +20,7 @@ export async function missingConvergence(world: World, name: string): Promise<st
   const of = (owner: GameServerSet) => servers.filter((server) => isControlledBy(server, owner));
   let held = 0;
   for (const old of sets.filter((each) => each !== set)) {
-    if (!mayRemain(world, fleet, old, of(old)))
+    if (!mayRemain(world, fleet, old, of(old), of(set)))
       return `old set ${old.metadata.name} wants ${old.spec.replicas} and has ${states(of(old))}`;
     held += of(old).length;
   }
@@ -54,15 +54,23 @@ export async function missingConvergence(world: World, name: string): Promise<st
   return pods.length === servers.length ? undefined : `${servers.length} servers have ${pods.length} Pods`;
 }
 
-/** Whether an old set has no idle server, and a reason to exist with its replicas. */
-function mayRemain({ gates }: World, fleet: Fleet, old: GameServerSet, servers: readonly GameServer[]): boolean {
+/** Whether an old set has no idle server, and a reason to exist with its replicas. `newServers` are the current set's. */
+export function mayRemain(
+  { gates }: Pick<World, "gates">,
+  fleet: Fleet,
+  old: GameServerSet,
+  servers: readonly GameServer[],
+  newServers: readonly GameServer[],
+): boolean {
   const busy = count(servers, "Allocated", "Reserved");
   if (busy !== servers.length) return false;
   const { replicas = 0 } = fleet.spec;
   const rollout = fleet.status?.rollout;
   const isStable = old.metadata.name === rollout?.stableGameServerSet;
-  // A fleet at zero keeps its stable set, to fall back on when it reopens.
-  if (busy === 0) return isStable && replicas === 0 && old.spec.replicas === 0;
+  // Only a new server can end a block, and none starts while the new revision's matches fill the fleet.
+  const staysBlocked = rollout?.phase === "Blocked" && count(newServers, "Allocated", "Reserved") >= replicas;
+  // Such a fleet, or one at zero, keeps its stable set to fall back on when it needs a server again.
+  if (busy === 0) return isStable && (replicas === 0 || staysBlocked) && old.spec.replicas === 0;
   // The stable set carries a blocked rollout. If its matches fill the fleet, no new server can end that.
   if (isStable && rollout?.phase === "Blocked" && busy >= replicas && old.spec.replicas <= replicas) return true;
   // Without RollingUpdateFix, an old set may keep its replicas while its servers are in use.
