@@ -256,7 +256,9 @@ const EXAMPLES: Record<string, Example> = {
     history: ({ changedAt = 30, since = 90, message = "etcd was restored" }) => [
       restore("eu", 10),
       fault("leader-changes", "eu", ["controller"], changedAt),
-      called("allocate", since, since + 1, { error: "UnavailableError", message }),
+      { type: "settled", region: "eu", replicas: 0, servers: [], at: since - 1 },
+      { type: "requested", match: "last", kind: "private", at: since },
+      called("allocate", since, since + 1, { match: "last", error: "UnavailableError", message }),
     ],
     misses: [{ changedAt: 5 }, { since: 200 }, { message: "no healthy upstream" }],
   },

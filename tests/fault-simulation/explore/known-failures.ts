@@ -229,7 +229,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     name: "the pause after a restore starts again when the controller changes",
-    rules: ["a call fails only because of a fault"],
+    rules: ["a call fails only because of a fault", "each request is served once the faults have stopped"],
     features: ["restore"],
     shows: ofCall(({ message, since }, _, { facts }) => {
       const [restore] = select(facts.history, "fault", { fault: "restore" });
