@@ -48,6 +48,12 @@ const nextMatch = (request?: object) => [
   stored("sidecar", "RequestReady", 5, { seats: [], uid: undefined }),
   stored("allocator", "Allocated", 6, { ...next, seats: [] }),
 ];
+/** Another request that has been given the running match's server. */
+const sharer = (name: string, hasId: boolean, at: number) => [
+  { type: "requested", match: name, kind: "backfill", hasId, at },
+  stored("allocator", "Allocated", at + 0.1, { request: name }),
+];
+const otherReport = { ...report, match: "other" };
 const north = { kind: "world", world: "north" };
 const claim = { claimMs: 15_000 };
 const load = { loadMs: 15_000 };
@@ -210,11 +216,28 @@ const EXAMPLES: Record<keyof typeof JOIN_RULES, { readonly wrong: Histories; rea
       "an ended match as full": [running(), timeout(5), wish(), full],
       "a working match as unavailable": [running(), wish(), unavailable],
       "a running match as ended": [running(), wish(), ended],
+      "a shared server that nobody has reported": [running(), sharer("other", true, 3), wish(), ended],
+      "a report by a party without an ID": [running(), sharer("other", false, 3), otherReport, wish(), ended],
+      "a report by only one of two rooms": [
+        [running(), sharer("other", true, 3), sharer("third", true, 4)],
+        [otherReport, wish(), ended],
+      ],
+      "another room's report, for a match with an ID": [
+        [running({ hasId: true }), sharer("other", true, 3)],
+        [otherReport, wish(), ended],
+      ],
     },
     right: {
       "one free seat for two": [running({}, { seats: [...hosts, "1", "2", "3"] }), wish(), full],
       "a match that is still loading": [running(load), wish(), unavailable],
       "a server that was replaced": [running(), report, wish(), ended],
+      "a party without an ID whose server's only ID has moved": [
+        running(),
+        sharer("other", true, 3),
+        otherReport,
+        wish(),
+        ended,
+      ],
     },
   },
 };

@@ -67,10 +67,23 @@ const callsOf = (party: Requested, facts: Facts): Called[] =>
   select(facts.ofMatch(party.host?.match), "called", { party: party.match });
 
 /** Whether a backend had reported the server as lost by then. */
-const wasReported = ({ match }: Called, server: string, until: number, facts: Facts): boolean =>
+const wasReported = ({ match }: Pick<Called, "match">, server: string, until: number, facts: Facts): boolean =>
   select(facts.ofMatch(match), "called", { call: "replace" }).some(
     ({ replaces, since }) => since <= until && replaces?.includes(server),
   );
+
+/** A party without an ID is part of the matches that have one on its server. Whether all of those have reported it as lost. */
+function hasLostItsHosts({ match: caller, since, at }: Called, match: HostedMatch, facts: Facts): boolean {
+  const [first, ...rest] = match.versions;
+  const hosts = facts
+    .partiesOf({ ...match, versions: [first, ...rest.filter((version) => version.at <= since)] })
+    .filter((party) => facts.request(party)?.hasId);
+  return (
+    !facts.request(caller)?.hasId &&
+    hosts.length > 0 &&
+    hosts.every((host) => wasReported({ match: host }, match.server, at, facts))
+  );
+}
 
 function falseSuccess({ server, uid, error, since, at }: Called, party: Requested, facts: Facts): Finding {
   if (error) return undefined;
@@ -144,7 +157,10 @@ function falseRefusal(call: Called, party: Requested, facts: Facts): Finding {
   if (party.host?.by !== "result" || !["ServerEndedError", "MatchNotFoundError"].includes(error ?? ""))
     return undefined;
   return {
-    wrong: versions.some(([match]) => at < endOf(match) && !wasReported(call, match.server, at, facts)),
+    wrong: versions.some(
+      ([match]) =>
+        at < endOf(match) && !wasReported(call, match.server, at, facts) && !hasLostItsHosts(call, match, facts),
+    ),
     excused,
   };
 }
