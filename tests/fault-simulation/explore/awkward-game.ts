@@ -76,6 +76,8 @@ export class AwkwardGame implements GameProcess {
   #isAllocating = false;
   #hasCalledAllocate = false;
   #lastAllocated: string | undefined;
+  /** The UID of the match after which it last called `Ready()`. */
+  #leftMatch: string | undefined;
   #seen: GameServer | undefined;
   #stopWaiting = (): void => {};
 
@@ -234,6 +236,10 @@ export class AwkwardGame implements GameProcess {
     return { server: this.#pod.record.name, game: `${this.#number}.${this.#round}` };
   }
 
+  get #storedMatch(): string | undefined {
+    return this.#pod.record.stored?.metadata.annotations?.[MATCH_UID];
+  }
+
   readonly #isIdle = (): boolean => this.#phase === "open" && !this.#hasBegun;
 
   async #initialize(): Promise<void> {
@@ -308,7 +314,9 @@ export class AwkwardGame implements GameProcess {
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
     // Stadion keeps a server that has not loaded after its game's `Allocate()`, or a rejoin without `loadSeconds`.
-    const needsWatchdog = (this.#hasCalledAllocate && this.#round === 1) || (has("seats") && has("rejoins"));
+    const mayLackLimit = (this.#hasCalledAllocate && this.#round === 1) || (has("seats") && has("rejoins"));
+    // If a join has cancelled its `Ready()`, the last match goes on, and that has already loaded.
+    const needsWatchdog = mayLackLimit || (this.#leftMatch !== undefined && this.#leftMatch === this.#storedMatch);
     if (has("failed-loads") && !hasSettled && timeline.chance(0.15)) this.freeze(needsWatchdog);
     else if (has("load-seconds") && !has("launch"))
       this.process.after(timeline.between(100, 1000), () => this.#announceMap());
@@ -370,6 +378,7 @@ export class AwkwardGame implements GameProcess {
   async #readyAgain(): Promise<void> {
     this.#context.record({ type: "closed", ...this.#names });
     this.#phase = "between";
+    this.#leftMatch = this.#storedMatch;
     this.#round++;
     this.#hasBegun = false;
     this.#invited.clear();
