@@ -11,11 +11,12 @@ import { diceFor } from "../timeline.ts";
 import { AwkwardGame } from "./awkward-game.ts";
 import { Backends } from "./backends.ts";
 import { Context, FAR, HOME, TRAFFIC_MS } from "./context.ts";
+import { evictionDeadline } from "./evictions.ts";
 import { injectFaults } from "./faults.ts";
 import { type Feature, featuresOf } from "./features.ts";
 import { carryRequests } from "./http.ts";
 import { knownFailureOf } from "./known-failures.ts";
-import { Operator } from "./operator.ts";
+import { graceMsOf, Operator } from "./operator.ts";
 import { startRaces } from "./races.ts";
 import { recordVersions } from "./stored-versions.ts";
 import { startTypedUpdates, updateWithoutNulls } from "./typed-updates.ts";
@@ -104,7 +105,9 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
   // A game that has just quit may be about to exit, although its server is Ready.
   const isQuiet = (): boolean =>
     (context.history.findLast(({ type }) => type === "quit")?.at ?? 0) < context.timeline.now - 4000;
-  await context.waitUntil(RECOVERY_MS, () => isQuiet() && verdict().length === 0, 2000);
+  const recover = (limitMs: number) => context.waitUntil(limitMs, () => isQuiet() && verdict().length === 0, 2000);
+  if (!(await recover(RECOVERY_MS)))
+    await recover(evictionDeadline(verdict(), context.history, graceMsOf(context)) - context.timeline.now);
   for (const operator of operators) record(operator.inspect());
   context.hasSettled = true;
   // A plain request does not wait, so the allocators must have seen the last Ready server.

@@ -26,7 +26,10 @@ const MAX_ALLOCATED_MS = 60_000;
 /** In all clusters together. */
 const REPLICAS = 8;
 
-function podOf({ has }: Context, build: string): GameServerSpec["template"] {
+export const graceMsOf = ({ has }: Context): number => (has("outlasts-sigterm") ? 600_000 : 30_000);
+
+function podOf(context: Context, build: string): GameServerSpec["template"] {
+  const { has } = context;
   const probe = { tcpSocket: { port: PORT }, periodSeconds: 5, failureThreshold: 12 };
   const game = {
     name: "game",
@@ -35,7 +38,7 @@ function podOf({ has }: Context, build: string): GameServerSpec["template"] {
     ...(has("liveness-probe") && { livenessProbe: probe }),
     ...(has("startup-probe") && { startupProbe: probe }),
   };
-  return { spec: { containers: [game], terminationGracePeriodSeconds: has("outlasts-sigterm") ? 600 : 30 } };
+  return { spec: { containers: [game], terminationGracePeriodSeconds: graceMsOf(context) / 1000 } };
 }
 
 function serverOf(context: Context): GameServerSpec {
