@@ -34,6 +34,8 @@ const playing = (request?: object, followed?: object) => [
 ];
 const completed = [step("quit", 19.9), stored("sidecar", "Shutdown", 20)];
 const unhealthy = stored("controller", "Unhealthy", 20);
+const unreadable = playing({}, { via: "us", isUnreadable: true });
+const writtenBack = [restore(5), stored("cluster", "Ready", 8, { uid: undefined }), stored("sidecar", "Allocated", 12)];
 const nextMatch = (at: number) => [
   stored("sidecar", "RequestReady", at, { uid: undefined }),
   stored("allocator", "Allocated", at + 0.1, { uid: `a/${at}`, request: `match-${at}` }),
@@ -93,10 +95,22 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
         told("Completed", 30),
       ],
       "an outage that began later": [playing(), completed, outage("network", 22, 30), told("Completed", 30)],
+      "an endpoint that may read, and dies later": [
+        [playing({}, { via: "us" }), completed],
+        [outage("network", 25, Infinity, { region: "us" }), told("Completed", 25.5)],
+      ],
+      "an endpoint that may not read, and has not failed yet": [
+        [unreadable, completed, told("Completed", 25.5)],
+        [outage("network", 24, 25), outage("network", 26, Infinity, { region: "us" })],
+      ],
     },
     right: {
       "five seconds for the controller": [playing(), completed, outage("controller", 19, 30), told("Completed", 26)],
       "a prompt end that repeats": [playing(), completed, told("Completed", 21), told("Completed", 22)],
+      "an endpoint that may not read, and dies later": [
+        [unreadable, completed],
+        [outage("network", 25, Infinity, { region: "us" }), told("Completed", 25.5)],
+      ],
       "a result that was stored late": [playing({}, { at: 25 }), completed, told("Completed", 25.5)],
       "a backend's restart": [
         playing(),
@@ -117,6 +131,15 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
         [playing(), step("quit", 10), step("joined", 11, { match: "guests" })],
         [lost("crash", 19), unhealthy, told("Completed", 20.5)],
       ],
+      "a crash before a restore as Completed": [
+        [playing(), lost("crash", 7), writtenBack],
+        [unhealthy, told("Completed", 70)],
+      ],
+      "the last match's crash, after a restore": [
+        [stored("allocator", "Allocated", 0.1, { uid: "a/0", request: "earlier" }), lost("crash", 0.2)],
+        [stored("sidecar", "Scheduled", 0.3, { uid: undefined }), playing(), writtenBack],
+        [completed, told("Failed", 70)],
+      ],
       "a confirmed match as Cancelled": [
         [playing({ claimMs: 15_000 }), stored("allocator", "Allocated", 3, { values: { claimed: "true" } })],
         [completed, told("Cancelled", 20.5)],
@@ -130,6 +153,10 @@ const EXAMPLES: Record<keyof typeof END_RULES, { readonly wrong: Histories; read
       endMatch: [
         [playing(), { type: "called", call: "end", match, since: 19.9, at: 20.1 }],
         [stored("allocator", "Shutdown", 20), told("Completed", 20.5)],
+      ],
+      "a game that quit before its match was written back": [
+        [playing(), step("quit", 7), writtenBack],
+        [stored("sidecar", "Shutdown", 13), told("Completed", 70)],
       ],
       "an end that a restore has undone": [
         [playing(), completed, restore(20.2), stored("cluster", "Allocated", 23)],

@@ -60,7 +60,10 @@ function lateEnd(followed: Followed, facts: Facts): Finding {
   const promptly = since + PROMPT_MS + followed.transitMs;
   const lacksController = facts.isImpaired(["controller"], { server: followed.server }, since - ELECTION_MS, promptly);
   const due = promptly + (lacksController ? CORRECTION_MS : 0);
-  return { wrong: told.at > due, excused: faultsOnTheWay(followed, since, due, facts).length > 0 };
+  // An endpoint without the permission reports nothing, and the client asks another only once that one fails.
+  const hasFailedOver =
+    followed.isUnreadable && facts.isImpaired(["network", "allocator"], { region: followed.via }, since, told.at);
+  return { wrong: told.at > due, excused: hasFailedOver || faultsOnTheWay(followed, since, due, facts).length > 0 };
 }
 
 const isDisruption = ({ fault }: EntryOf<"fault">): boolean => fault === "eviction" || fault.endsWith(" is lost");
@@ -94,8 +97,10 @@ function wrongOutcome(told: Told, facts: Facts): Finding {
   const match = matchOf(told, facts);
   if (!match?.end || at < match.end.at || outcome === "Unknown") return undefined;
   const { end } = match;
-  // A game can fail before its server is allocated.
-  const from = facts.hosted(server).findLast((each) => endOf(each) < end.at)?.end?.at ?? 0;
+  const hosted = facts.hosted(server);
+  // A game can fail before its server is allocated, and can quit before a restore interrupts its match.
+  const firstPart = hosted.find((each) => uidOf(each) === told.uid) ?? match;
+  const from = hosted.findLast((each) => endOf(each) < endOf(firstPart))?.end?.at ?? 0;
   const past = between(facts.ofServer(server), from, end.at);
   const later = between(facts.ofServer(server), end.at, at);
   return {
