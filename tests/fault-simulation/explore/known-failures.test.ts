@@ -173,9 +173,19 @@ const EXAMPLES: Record<string, Example> = {
     history: ({ isDead = true, readyAt = 24 }) => [
       isDead && dead("us", 10),
       [became("eu-b", "Ready", readyAt), report("eu-1", "eu-b", 25)],
-      [became("eu-c", "Ready", 26), report("eu-2", "eu-c", 27)],
+      [became("eu-c", "Ready", 25.2), taken("eu-c", 25.3)],
+      called("replace", 20, 25.4, { backend: "eu-2", server: "eu-c", replaces: ["eu-a"], isRerouted: true }),
     ],
     misses: [{ isDead: false }, { readyAt: 5 }],
+  },
+  "two reports of a match's second crash get two servers if a replica does not remember one of the lost servers": {
+    history: ({ name = "relists", from = 0.5, until = 6, replaces = ["eu-a", "eu-b"] }) => [
+      [taken("eu-a", 1), became("eu-a", "Unhealthy", 5), taken("eu-b", 10), became("eu-b", "Unhealthy", 15)],
+      { ...fault(name, "eu", ["allocator"], from, until), forgetsEnds: true },
+      [taken("eu-c", 20.1), called("replace", 20, 20.2, { server: "eu-c", replaces })],
+      [taken("eu-d", 20.3), called("replace", 20, 20.4, { server: "eu-d", replaces })],
+    ],
+    misses: [{ from: 2 }, { until: 4 }, { name: "allocator-kills", from: 3, until: 3 }, { replaces: ["eu-a"] }],
   },
   "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first": {
     history: ({ readyAt = 25, isSilent = true }) => [
@@ -261,6 +271,15 @@ const EXAMPLES: Record<string, Example> = {
       called("allocate", since, since + 1, { match: "last", error: "UnavailableError", message }),
     ],
     misses: [{ changedAt: 5 }, { since: 200 }, { message: "no healthy upstream" }],
+  },
+  "an end is reported late if the pause after a restore starts again": {
+    history: ({ changedAt = 30, endedAt = 100, toldAt = 107 }) => [
+      [taken("eu-a", 1, { uid: "a/1" }), restore("eu", 10), fault("leader-changes", "eu", ["controller"], changedAt)],
+      { type: "followed", match, server: "eu-a", uid: "a/1", via: "eu", transitMs: 100, at: 2 },
+      [stored("eu-a", "controller", "Unhealthy", endedAt), became("eu-a", "Unhealthy", endedAt)],
+      { type: "told", match, server: "eu-a", uid: "a/1", outcome: "Failed", at: toldAt },
+    ],
+    misses: [{ changedAt: 5 }, { toldAt: 200 }, { endedAt: 3 }],
   },
   "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile": {
     history: ({ hasFinished = true, message = "http://us.invalid: no response" }) => [

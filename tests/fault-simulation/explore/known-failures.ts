@@ -134,12 +134,37 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a crash wait with different keys if both have tried a dead region",
     rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
     features: ["regions", "double-reports", "dead-region"],
-    shows: ofCall(({ since, at }, _, { ofMatch, facts }) => {
-      const reports = select(between(ofMatch, since, at), "called", { call: "replace" });
-      const hasWaited = ({ server }: EntryOf<"called">): boolean =>
-        select(between(facts.ofServer(server), since, at), "became", { state: "Ready" }).length > 0;
+    shows: ofCall(({ match, since, at }, _, { facts }) => {
+      // The report that returns first can break a rule too.
+      const reports = select(between(facts.ofMatch(match), since, Infinity), "called", { call: "replace" }).filter(
+        (each) => each.at <= at || (each.since === since && each.isRerouted),
+      );
+      const hasWaited = ({ server, at: end }: EntryOf<"called">): boolean =>
+        select(between(facts.ofServer(server), since, Math.max(at, end)), "became", { state: "Ready" }).length > 0;
       const deaths = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
       return deaths.length > 0 && reports.length > 1 && reports.every(hasWaited);
+    }),
+  },
+  {
+    name: "two reports of a match's second crash get two servers if a replica does not remember one of the lost servers",
+    rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
+    features: ["double-reports"],
+    shows: ofCall(({ match, server, since, replaces = [] }, _, { facts }) => {
+      const reports = select(facts.ofMatch(match), "called", { call: "replace", since });
+      const region = facts.regionOf(server);
+      const isSplit = reports.some(
+        (each) => each.server && each.server !== server && facts.regionOf(each.server) === region,
+      );
+      const isForgotten = (lost: string): boolean => {
+        const states = select(facts.ofServer(lost, since), "became");
+        const [taken, end] = states.slice(states.findLastIndex((each) => each.match === match));
+        if (!taken || !end) return false;
+        // A replica has restarted since that match, or its watch has missed all of it.
+        return select(between(facts.history, 0, since), "fault", { forgetsEnds: true, region: taken.region }).some(
+          ({ fault, at, until = at }) => end.at <= until && (fault === "allocator-kills" || at <= taken.at),
+        );
+      };
+      return isSplit && replaces.length > 1 && replaces.some(isForgotten);
     }),
   },
   {
@@ -240,6 +265,23 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         select(between(changes, restore.at, restore.until), "fault", { region: restore.region }).length > 0
       );
     }),
+  },
+  {
+    name: "an end is reported late if the pause after a restore starts again",
+    rules: ["a backend is told of an end within a second"],
+    features: ["restore"],
+    shows: ({ entry: { match, server, at }, facts }) => {
+      const region = facts.regionOf(server);
+      const [restore] = select(facts.history, "fault", { fault: "restore", region });
+      const [told] = select(between(facts.ofMatch(match), at, Infinity), "told", { server });
+      if (!restore?.until || !told || at > restore.until) return false;
+      if (facts.stateAt(server, restore.until)?.state !== "Allocated") return false;
+      const changes = [...select(facts.history, "fault", { fault: "leader-changes" }), ...apiOutages(facts)];
+      return (
+        told.at < restore.at + LONGEST_RESTORE_MS &&
+        select(between(changes, restore.at, restore.until), "fault", { region }).length > 0
+      );
+    },
   },
   {
     name: "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile",
