@@ -22,20 +22,21 @@ function previousRelease(version: string, commit: string, tag = version): Previo
 
 export const LAST_WITHOUT_JOINS: PreviousRelease = previousRelease("0.8.0", "1680911f", "0.8.0-released");
 export const LAST_WITHOUT_SYNC_REPAIR: PreviousRelease = previousRelease("0.7.0", "94c3b40b", "0.7.0-released");
+export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
 
+/** Newest first. */
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
   LAST_WITHOUT_JOINS,
   LAST_WITHOUT_SYNC_REPAIR,
   previousRelease("0.6.0", "177e375b", "0.6.0-released"),
   previousRelease("0.5.0", "58bcbfd4", "0.5.0-released"),
   previousRelease("0.4.0", "0535ef58", "0.4.0-released"),
-  previousRelease("0.3.0", "d60670e3"),
+  LAST_WITHOUT_REUSE,
   previousRelease("0.2.0", "a2a73b85"),
   previousRelease("0.1.0", "53b8a83"),
 ];
 
 export const LAST_RELEASE = PREVIOUS_RELEASES[0] as PreviousRelease;
-export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
 
 /** The path of an archive with only the chart of a commit. */
 export function releasedChart(commit: string): string {

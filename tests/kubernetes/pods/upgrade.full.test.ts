@@ -21,7 +21,7 @@ import {
   untilReady,
 } from "../pod-cluster/games.ts";
 import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
+import { buildPreviousRelease, LAST_WITHOUT_REUSE, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
 
 const HEALTH = { initialDelaySeconds: 20, periodSeconds: 5, failureThreshold: 3 };
 const HEALTH_TIMEOUT_MS = (HEALTH.initialDelaySeconds + HEALTH.periodSeconds * (HEALTH.failureThreshold + 1)) * 1000;
@@ -116,10 +116,9 @@ test.each(UPGRADES)(
   },
 );
 
-test.each(["0.7.0", "0.6.0", "0.5.0", "0.4.0"])(
-  "runners and SDK servers of %s survive an upgrade and a rollback",
-  async (old) => {
-    const from = PREVIOUS_RELEASES.find(({ version }) => version === old);
+test.each(PREVIOUS_RELEASES.slice(0, PREVIOUS_RELEASES.indexOf(LAST_WITHOUT_REUSE)))(
+  "runners and SDK servers of $version survive an upgrade and a rollback",
+  async (from) => {
     const cluster = await PodCluster.connect();
     await cluster.reset();
     await loadNativeGame(cluster.sandbox);
@@ -155,8 +154,8 @@ test.each(["0.7.0", "0.6.0", "0.5.0", "0.4.0"])(
       }
     };
 
-    const values = `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from?.tag}`;
-    await helm("install", RELEASE, from?.chart ?? "", "--create-namespace", `--values=${TEST_VALUES}`, values);
+    const values = `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from.tag}`;
+    await helm("install", RELEASE, from.chart, "--create-namespace", `--values=${TEST_VALUES}`, values);
     await addFleets("old");
     await helm("upgrade", RELEASE, CHART, "--reset-then-reuse-values", `--set=agones.image.tag=${DEFAULT_TAG}`);
     await expectNextMatches();
