@@ -168,7 +168,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     from: 'if (outcome.type === "gone") cache.delete(base);',
     to: 'if (!("current" in outcome)) cache.delete(base);',
     breaks: ["each request is served once the faults have stopped", "no request is refused while a server is Ready"],
-    likelyWith: ["rejected-writes"],
+    features: ["rejected-writes"],
   },
   "discarded-journal": {
     effect: "the journal check requires an optional field",
