@@ -16,7 +16,7 @@ export const DIFFERENCES: readonly Difference[] = [
   ),
   {
     reason: "corrected result",
-    why: "Leaving room for every new server to be the largest made a busy fleet refuse players far below maxCapacity. The bound now holds for the mean.",
+    why: "Leaving room for every new server to be the largest made a busy fleet refuse players far below maxCapacity. The bound is now weaker: new and starting servers count at the mean, and any batch may exceed the maximum by less than the largest server.",
     file: "src/controllers/fleetautoscaler/decide-capacity.prop.test.ts",
     from: "expect(now + added * largest).toBeLessThanOrEqual(added === 1 ? max + Math.max(0, largest - 1) : max);",
     to: `const starting = servers.filter(isStarting).length;

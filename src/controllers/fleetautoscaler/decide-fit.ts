@@ -9,7 +9,7 @@ import type { NewServer } from "./decide-new-server.ts";
 /** The margin, in standard deviations of the servers' total capacity. */
 const DEVIATIONS = 3;
 
-/** The most new servers that fit into `room` slots. If their games choose large capacities, they exceed it by less than one server. */
+/** The most new servers that fit into `room` slots. They rarely exceed it by a whole server, unless the mix of capacities changes. */
 export function decideFit({ capacity, recent }: NewServer, room: bigint): bigint {
   if (room < capacity) return 0n;
   const largest = recent.reduce((most: bigint, each: bigint) => (each > most ? each : most), capacity);
