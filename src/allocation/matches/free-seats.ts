@@ -3,6 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import type { ListMatchesRequest, ListMatchesResponse } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { own } from "#rules/allocation/selectors.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
 import { type Handler, reasonOf } from "./service.ts";
 
 interface Seats {
@@ -20,8 +21,10 @@ export function hasFreeSeats(
   return seats !== undefined && seats.capacity - seats.count >= freeSeats;
 }
 
-export function seatsIn({ status }: GameServer, name: string): Seats | undefined {
-  const list = own(status?.lists, name);
+/** A match offers no seats once its node is terminating or its fleet is retired. */
+export function seatsIn(server: GameServer, name: string): Seats | undefined {
+  if (drainWarning(server, "node")?.reason === "NodeTerminating" || drainWarning(server, "deletion")) return undefined;
+  const list = own(server.status?.lists, name);
   return list && { count: list.values?.length ?? 0, capacity: Number(list.capacity ?? 0n) };
 }
 

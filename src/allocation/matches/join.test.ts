@@ -238,9 +238,10 @@ describe("a refusal", () => {
     await new Nodes(client).add("node-1");
     await begin();
     await allocate({ exclusiveKey: "castle" });
+    let joins = 0;
     const join = async (name: object) => {
       await world.settle();
-      return call("joinMatch", { ...name, ...ANA }).then(
+      return call("joinMatch", { ...name, players: [`stranger-${++joins}`] }).then(
         ({ state }) => state,
         ({ message }) => message.split(":")[0],
       );
@@ -252,6 +253,16 @@ describe("a refusal", () => {
     expect(await both()).toEqual(["Running", "MATCH_UNAVAILABLE"]);
     await taint(client, "node-1", "stadion.dev/maintenance");
     expect(await both()).toEqual(["MATCH_UNAVAILABLE", "MATCH_UNAVAILABLE"]);
+  });
+
+  test("names the limit on annotations if the list still has room", async () => {
+    const { begin, call, edit } = await open();
+    await begin();
+    await edit("a", {}, { "example.com/notes": "x".repeat(246 * 1024) });
+    await call("joinMatch", { ...match, ...ANA });
+    await expect(call("joinMatch", { ...match, players: ["x".repeat(2048)] })).rejects.toThrow(
+      /^MATCH_FULL: .* would exceed 248 KiB$/,
+    );
   });
 
   test("names the field of a bad request", async () => {

@@ -128,10 +128,9 @@ export class AllocationCache {
 
   #reindex(entry: Entry): void {
     const { server, projected, indexed } = entry;
-    const available = !projected || projected.metadata.annotations?.[MERGE_ANNOTATION] === "true";
     const eligibility = this.eligibilityOf(server);
     const exists = this.entryOf(server) === entry;
-    const isCandidate = available && REACHABLE.includes(eligibility) && exists;
+    const isCandidate = takesRequests(entry) && REACHABLE.includes(eligibility) && exists;
     if (exists && isTerminatingMatch(server, eligibility)) this.#terminating.add(entry);
     else this.#terminating.delete(entry);
     this.hosts.update(entry, exists ? (projected ?? server) : undefined);
@@ -142,5 +141,9 @@ export class AllocationCache {
     if (entry.indexed) this.index.add(entry.indexed, eligibility);
   }
 }
+
+/** False while the server is being written, unless it allows merged writes. */
+export const takesRequests = ({ projected }: Entry): boolean =>
+  !projected || projected.metadata.annotations?.[MERGE_ANNOTATION] === "true";
 
 const nodeOf = ({ status }: GameServer): string => status?.nodeName ?? "";

@@ -19,11 +19,11 @@ export interface Selected {
 
 /** Whether the server's eligibility lets the request have it. */
 export function mayReach(
-  { namespace, selectors, accepted }: Ticket,
+  { namespace, selectors, accepted, eligibilityOf }: Ticket,
   server: GameServer,
   cache: AllocationCache,
 ): boolean {
-  const eligibility = cache.eligibilityOf(server);
+  const eligibility = eligibilityOf(server);
   if (accepted.includes(eligibility)) return true;
   if (!isTerminatingMatch(server, eligibility)) return false;
   return selectors.some((each) => each.matches(server) && each.namesTerminatingMatch(cache.peersIn(namespace)));

@@ -4,9 +4,11 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
 import {
   DEFAULT_NODE_TAINTS,
+  isInMaintenance,
   type NodeAvailability,
   type NodeTaints,
   nodeAvailability,
+  withoutMaintenance,
 } from "#rules/gameserver/leaving-node.ts";
 
 /** Ready and Allocated servers of one node, over all namespaces. */
@@ -40,6 +42,8 @@ export class NodeCounts implements InformerHandler<GameServer> {
   readonly #taints: NodeTaints;
   /** The nodes that are not `Available`. A deleted node is kept until its last server is gone. */
   readonly #availability = new Map<string, NodeAvailability>();
+  /** For each node in maintenance, the availability that it would otherwise have. */
+  readonly #despiteMaintenance = new Map<string, NodeAvailability>();
   readonly #deleted = new Set<string>();
   readonly #availabilityListeners: ((node: string) => void)[] = [];
   #nodes: Informer<Node> | undefined;
@@ -57,6 +61,11 @@ export class NodeCounts implements InformerHandler<GameServer> {
     return this.#availability.get(node) ?? "Available";
   }
 
+  /** The same, as if no node had the maintenance taint. */
+  availabilityDespiteMaintenance(node: string): NodeAvailability {
+    return this.#despiteMaintenance.get(node) ?? this.availabilityOf(node);
+  }
+
   /** By node name; a live view, read-only. */
   get counts(): ReadonlyMap<string, NodeCount> {
     return this.#known;
@@ -69,6 +78,8 @@ export class NodeCounts implements InformerHandler<GameServer> {
     const observe = (node: Node): void => {
       const { name = "" } = node.metadata;
       this.#deleted.delete(name);
+      if (!isInMaintenance(node)) this.#despiteMaintenance.delete(name);
+      else this.#despiteMaintenance.set(name, nodeAvailability(withoutMaintenance(node), this.#taints));
       this.#setAvailability(name, nodeAvailability(node, this.#taints));
     };
     nodes.addHandler({
@@ -123,6 +134,7 @@ export class NodeCounts implements InformerHandler<GameServer> {
   /** Forgets a node that left the cluster; servers still on it no longer count, and are unavailable. */
   nodeDeleted(name: string): void {
     this.#known.delete(name);
+    this.#despiteMaintenance.delete(name);
     for (const listener of this.#listeners) listener(name);
     if (this.#all.get(name)?.servers === 0) this.#all.delete(name);
     if (this.#all.has(name)) this.#deleted.add(name);

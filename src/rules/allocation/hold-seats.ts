@@ -67,7 +67,7 @@ export function seatsMatcher(request: Request, maxListItems?: number): Clause["m
   return need && needMatcher(need);
 }
 
-/** The same test as separate conditions. Empty for a request without holds. */
+/** The same test as separate conditions: one for each list, and then one for the annotations. Empty for a request without holds. */
 export function seatClauses(request: Request, maxListItems?: number): Clause[] {
   const need = seatsNeeded(request, maxListItems);
   return need ? clausesOf(need) : [];

@@ -9,7 +9,7 @@ import { isWhollyReplaced, markOf } from "../match/marks.ts";
 import { isInMatch, readMatch } from "../match/read.ts";
 import { transition } from "../match/transition.ts";
 import { type Applied, withActions } from "./apply.ts";
-import { seatsMatcher } from "./hold-seats.ts";
+import { ANNOTATIONS_BUDGET, seatClauses } from "./hold-seats.ts";
 import type { Host } from "./join-world.ts";
 import { isKeptForCheck, own } from "./selectors.ts";
 
@@ -35,6 +35,12 @@ export const seatsOf = ({ players, list, holdSeconds }: Party): Pick<GameServerA
   lists: { [list]: { addValues: players, holdSeconds } },
 });
 
+/** True if the server lists every player of the party. A drain does not refuse such a party, because it waits for their match. */
+export function isReturning({ players, list }: Party, { status }: GameServer): boolean {
+  const listed = new Set(own(status?.lists, list)?.values);
+  return players.every((player) => listed.has(player));
+}
+
 /** The server is gone, or does not show the match. */
 export const MATCH_HAS_ENDED: ErrorInfo = { reason: "SERVER_ENDED" };
 
@@ -53,9 +59,14 @@ export function refusalOfMatch(join: Join, server: GameServer, now: number): Err
     const hint = others.length > 0 ? `only ${others.slice(0, 5).join(", ")}` : "declare it in the template's lists";
     return refuse("INVALID_REQUEST", `has no list ${shown(join.list)}: ${hint}`);
   }
-  if (!seatsMatcher(seatsOf(join))?.(server)) {
+  const [inList, inAnnotations] = seatClauses(seatsOf(join));
+  if (!inList?.matches(server)) {
     const taken = `${list.values?.length ?? 0} of ${list.capacity ?? 0n}`;
     return refuse("MATCH_FULL", `has no room for the party: ${taken} seats in the list ${shown(join.list)} are taken`);
+  }
+  if (!inAnnotations?.matches(server)) {
+    const limit = `${ANNOTATIONS_BUDGET / 1024} KiB`;
+    return refuse("MATCH_FULL", `has no room for the party: its annotations and held seats would exceed ${limit}`);
   }
   if (now >= (match.pendingClaim?.latest ?? Infinity))
     return refuse("MATCH_UNAVAILABLE", "is about to end, because no player has arrived within its claim timeout");
@@ -65,7 +76,7 @@ export function refusalOfMatch(join: Join, server: GameServer, now: number): Err
   return undefined;
 }
 
-/** The same, with what the allocator knows of the server's node and process. The rules are those of a selector that names a match. */
+/** The same, with what the allocator knows of the server's node and process. */
 export function refusalOfHost(join: Join, { server, eligibility, isLiving }: Host, now: number): ErrorInfo | undefined {
   const ofMatch = refusalOfMatch(join, server, now);
   if (ofMatch?.reason === "SERVER_ENDED") return ofMatch;

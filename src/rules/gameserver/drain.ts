@@ -74,9 +74,6 @@ export function retired(server: GameServer): GameServer {
 
 export const isRetired = ({ metadata }: GameServer): boolean => metadata.annotations?.[REPLACE_ANNOTATION] === RETIRED;
 
-/** True if no allocation may select the server, because it is being deleted now or after its match. */
-export const isWithdrawn = (server: GameServer): boolean => !!server.metadata.deletionTimestamp || isRetired(server);
-
 const isFrom = (source: DrainSource, { reason }: DrainWarning): boolean =>
   REASONS[source].some((each) => each === reason);
 

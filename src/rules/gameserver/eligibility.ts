@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { OPEN_UNTIL_TERMINATION_ANNOTATION } from "../match/keys.ts";
 import { readMatch } from "../match/read.ts";
 import { hasCordonGraceEnded } from "./cordon-grace.ts";
-import { drainWarning, isWithdrawn } from "./drain.ts";
+import { drainWarning, isRetired } from "./drain.ts";
 import { hasStaleProcess } from "./launch.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
 import { isDisconnected, streamStateOf } from "./sdk-streams.ts";
@@ -54,7 +54,16 @@ export const LEAVING: readonly Eligibility[] = [ELIGIBILITY.nodeCordoned, ELIGIB
  * @param set the server's GameServerSet, if it has one
  */
 export function eligibilityOf(server: GameServer, node: NodeAvailability, set: GameServerSet | undefined): Eligibility {
-  if (isWithdrawn(server) || hasStaleProcess(server)) return ELIGIBILITY.deleting;
+  return isRetired(server) ? ELIGIBILITY.deleting : eligibilityDespiteRetirement(server, node, set);
+}
+
+/** The same, as if no `delete --drain` had retired the server. */
+export function eligibilityDespiteRetirement(
+  server: GameServer,
+  node: NodeAvailability,
+  set: GameServerSet | undefined,
+): Eligibility {
+  if (server.metadata.deletionTimestamp || hasStaleProcess(server)) return ELIGIBILITY.deleting;
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
   if (node === "Terminating") return onTerminatingNode(server);
   if (server.status?.state !== "Allocated") {

@@ -115,7 +115,7 @@ export const isUnreachable = ({ spec }: Node): boolean =>
  */
 export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_TAINTS): NodeAvailability {
   const departure = nodeDeparture(node, taints);
-  if (isUnreachable(node) || hasTaint(node, MAINTENANCE_TAINT)) return "Unavailable";
+  if (isUnreachable(node) || isInMaintenance(node)) return "Unavailable";
   if (departure?.terminating) return "Terminating";
   const isReady = (readyCondition(node)?.status ?? "True") === "True";
   if (hasTaint(node, SCALE_DOWN_TAINT) && taints.leaving.includes(SCALE_DOWN_TAINT))
@@ -124,6 +124,13 @@ export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_T
   if (isOnlyCordoned(departure)) return "Cordoned";
   return departure ? "Leaving" : "Available";
 }
+
+export const isInMaintenance = (node: Node): boolean => hasTaint(node, MAINTENANCE_TAINT);
+
+export const withoutMaintenance = (node: Node): Node => ({
+  ...node,
+  spec: { ...node.spec, taints: node.spec?.taints?.filter(({ key }) => key !== MAINTENANCE_TAINT) },
+});
 
 const hasTaint = ({ spec }: Node, key: string): boolean => spec?.taints?.some((taint) => taint.key === key) ?? false;
 
