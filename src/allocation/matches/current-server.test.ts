@@ -113,3 +113,25 @@ test("a player is not found on the server that their match has left", async () =
   await expect(allocate({ selectors, excludeServers: [gameServerName] })).rejects.toThrow("NO_SERVER");
   expect(await allocate({ selectors })).toMatchObject({ gameServerName });
 });
+
+test("a backfill skips a server that its match has left, but a player who had joined it can return", async () => {
+  const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"), lobbyServer("c"));
+  await allocate(match);
+  await allocate({ ...JOIN, lists: { players: { addValues: ["ben"] } } });
+  await allocate({ ...match, excludeServers: ["a"] });
+  await world.settle();
+  const selectors = [{ gameServerState: "Allocated" as const, lists: { players: { containsValue: "ben" } } }];
+  expect(await allocate({ selectors })).toMatchObject({ gameServerName: "a" });
+  const backfill = await allocate({ ...JOIN, excludeServers: ["b"], explain: true });
+  expect(backfill.gameServerName).toBe("c");
+  expect(backfill.explanation?.[0]?.clauses).toContainEqual({ clause: "has not been replaced", removed: 1 });
+});
+
+test("a backfill reaches a shared server while one of its rooms goes on", async () => {
+  const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"), lobbyServer("c"));
+  await allocate(match);
+  await allocate({ ...JOIN, matchId: "other" });
+  await allocate({ ...match, excludeServers: ["a"] });
+  await world.settle();
+  expect(await allocate({ ...JOIN, excludeServers: ["b"] })).toMatchObject({ gameServerName: "a" });
+});

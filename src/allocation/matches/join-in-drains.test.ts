@@ -30,7 +30,7 @@ async function playing() {
     await world.settle();
   };
   const taint = async (...taints: Taint[]) => {
-    await client.patch(NODES, "", "node-1", { type: "merge", patch: { spec: { taints } } });
+    await client.patch(NODES, "", "node-1", { type: "merge", patch: { spec: { taints } } as never });
     await world.settle();
   };
   const join = (name: object, players: string[], call = rig.call) =>
@@ -130,7 +130,7 @@ test("a node that returns to service takes strangers again, and a later failure 
 });
 
 test("a list with freeSeats leaves out the matches that a drain has closed, and other lists keep them", async () => {
-  const servers = ["deleting", "expiring", "leaving", "plain", "terminating", "terminating-later"];
+  const servers = ["deleting", "expiring", "leaving", "plain", "terminating", "unpublished"];
   const { allocate, call, client, world } = await openMatches(...servers.map((name) => lobbyServer(name)));
   for (const _ of names(servers.length)) await allocate();
   const expiring = (server: GameServer) =>
@@ -141,7 +141,7 @@ test("a list with freeSeats leaves out the matches that a drain has closed, and 
     expiring,
     leaving: (server: GameServer) => withDrainWarning(server, "node", { reason: "NodeLeaving" }),
     terminating,
-    "terminating-later": (server: GameServer) => terminating(expiring(server)),
+    unpublished: (server: GameServer) => terminating(expiring(server)),
   }))
     await client.update(GAMESERVERS, warn(await world.get(name)));
   await world.settle();

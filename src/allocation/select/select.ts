@@ -7,8 +7,9 @@ import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, matchNaming, parameterClauses } from "#rules/allocation/parameters.ts";
-import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
+import { avoidsReplaced, avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
@@ -40,11 +41,13 @@ export function compileSelectors(
   const preferenceKey = keyOf(preference);
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
-    const isMatch = both(
-      selectorMatcher({ ...selector, gameServerState: state }, gates),
-      (server) => !isKeptForCheck(server, selector),
-    );
-    const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !readMatch(server).world : isMatch;
+    const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
+    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector)];
+    const matches: Matcher = (server) =>
+      isMatch(server) &&
+      !isKeptForCheck(server, selector) &&
+      !(skipsWorlds && readMatch(server).world) &&
+      !(skipsReplaced && isWhollyReplaced(server));
     return { selector, state, matches };
   });
   // A named world is joined whatever the selectors say.

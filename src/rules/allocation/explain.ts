@@ -9,12 +9,13 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
+import { isWhollyReplaced } from "../match/marks.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
 import { mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
 import { matchNaming, parameterClauses } from "./parameters.ts";
-import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
+import { avoidsReplaced, avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
 export interface Clauses {
@@ -53,6 +54,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
       implied: [
         { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
+        ...when(avoidsReplaced(selector), "has not been replaced", (server) => !isWhollyReplaced(server)),
         ...parameterClauses(spec, selector, matchNaming(spec, selector, peers)),
         ...ofRequest,
         ...eligibilityClauses(eligibilityOf, reachable, chosen),
