@@ -118,8 +118,25 @@ test("deleting a set releases the ports of its unconfirmed creations", async () 
   }));
   await createSet(cache, 3);
   await cache.api.client.delete(GAMESERVERSETS, "default", "arena");
-  await cache.clock.advance(1000);
+  await cache.clock.advance(61_000);
   expect(freePorts(cache)).toBe(100);
+});
+
+test.each([
+  ["stays deleted", 0],
+  ["is created again", 2],
+])("creations that are in flight keep their ports if their set %s", async (_, replicas) => {
+  const arrival = Promise.withResolvers<void>();
+  const cache = await withLateCache(createGameServerSetController, (client) =>
+    withFaults(client, ({ verb }) => (verb === "create" ? { type: "delay", until: arrival.promise } : undefined)),
+  );
+  await createSet(cache, 3);
+  await cache.api.client.delete(GAMESERVERSETS, "default", "arena");
+  if (replicas > 0) await createSet(cache, replicas);
+  await cache.clock.advance(50_000);
+  const free = freePorts(cache);
+  arrival.resolve();
+  expect(free).toBe(97);
 });
 
 test("a busy set writes its status twice a second, and the last change is not lost", async () => {

@@ -21,7 +21,7 @@ import { endReasonOf } from "./decide-replacements.ts";
 interface RequestOptions {
   readonly client: Pick<Client, "create" | "get" | "update">;
   readonly informers: ControllerInformers;
-  readonly ports: Pick<PortAllocator, "reserve" | "cancel">;
+  readonly ports: Pick<PortAllocator, "reserve" | "cancel" | "cancelAll">;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly random?: () => number;
@@ -29,6 +29,8 @@ interface RequestOptions {
 
 /** How long servers are created without ports after admission refused them, as earlier releases do during an upgrade. */
 const WITHOUT_PORTS_MS = 60_000;
+/** The API server ends a request after this long. */
+const LATE_CREATION_MS = 60_000;
 
 /** Creates and shuts down one set's servers. All methods reject with the API's error. */
 export class ServerRequests {
@@ -39,6 +41,7 @@ export class ServerRequests {
   /** Names that `settle` did not find. The lost request may still arrive, so the next creation reuses its name and ports. */
   readonly #reusable: string[] = [];
   #withoutPortsUntil = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
 
   constructor(options: RequestOptions, own: OwnWrites<GameServer>) {
     this.#options = options;
@@ -96,10 +99,18 @@ export class ServerRequests {
     this.#lost.clear();
   }
 
+  /** Call when the set has been deleted. Its reserved ports are kept until no creation that has them can arrive. */
+  close(set: GameServerSet): void {
+    const { ports, clock } = this.#options;
+    this.#isClosed = true;
+    clock.after(LATE_CREATION_MS, () => ports.cancelAll(set.metadata.uid ?? ""));
+  }
+
   /** Creates the server with its host ports if possible, which saves the write that would assign them. */
   async #post(set: GameServerSet, server: GameServer): Promise<GameServer> {
     const { client, ports, clock } = this.#options;
-    const withPorts = clock.monotonic() >= this.#withoutPortsUntil && ports.reserve(server, objectKey(set));
+    const mayReserve = !this.#isClosed && clock.monotonic() >= this.#withoutPortsUntil;
+    const withPorts = mayReserve && ports.reserve(server, set.metadata.uid ?? "");
     if (!withPorts) return client.create(GAMESERVERS, server);
     try {
       return await client.create(GAMESERVERS, withPorts);
