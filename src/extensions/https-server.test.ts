@@ -270,8 +270,9 @@ test("the user is read from the headers that the authentication ConfigMap names"
 });
 
 describe("over HTTP/2", () => {
-  function open(port: number, as?: KeyAndCertificate) {
+  function open(port: number, as?: KeyAndCertificate, options = {}) {
     const session = connect(`https://127.0.0.1:${port}`, {
+      ...options,
       ca: authority.certificate,
       ...(as && { key: as.key, cert: as.certificate }),
     });
@@ -288,6 +289,21 @@ describe("over HTTP/2", () => {
     };
     return { session, post, closed: once(session, "close") };
   }
+
+  test.each([
+    [1990, 2],
+    [2001, 0],
+  ])("a user in %i groups gets %i of 2 requests through, one of them over HTTP/1.1", async (length, served) => {
+    const { port, seen } = await serve();
+    const groups = Array.from({ length }, (_, at) => `0c1e7a52-1f0b-4c55-9d3e-${String(at).padStart(12, "0")}`);
+    // Go sends them in this order.
+    const headers = { "x-remote-group": groups, "x-remote-user": "ann" };
+    const { session } = open(port, proxy, { maxSendHeaderBlockLength: 1 << 20 });
+    const stream = session.request({ ":method": "POST", ":path": ALLOCATE.path, ...headers });
+    await once(stream.end("{}").resume(), "response").catch(() => {});
+    await ask(port, { ...ALLOCATE, as: proxy, headers });
+    expect(seen.map(({ user }) => user)).toEqual(Array(served).fill({ username: "ann", groups }));
+  });
 
   test("cancelling one request aborts only that request, and the others carry the proxied user", async () => {
     const { port, seen } = await serve();

@@ -11,7 +11,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, type Status, StatusError, statusError } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { discardBody, endConnectionAfter, Http2Sessions } from "./http2-sessions.ts";
+import { discardBody, endConnectionAfter, Http2Sessions, MAX_HEADERS } from "./http2-sessions.ts";
 import { API_LIMITS } from "./peer-limits.ts";
 import { PeerTimeouts } from "./peer-timeouts.ts";
 import { readBody } from "./read-body.ts";
@@ -45,6 +45,9 @@ export interface ApiListener {
 /** Connections still open after this grace period are destroyed. */
 const CLOSE_GRACE_MS = 5_000;
 
+/** Room for `MAX_HEADERS` over HTTP/1.1, which a listener with both protocols prefers while it is draining. */
+const MAX_HEADER_BYTES = 256 * 1024;
+
 const methods: readonly string[] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"];
 
 /** Errors are returned as a Kubernetes Status. A client disconnect aborts the request's signal, ending any stream. */
@@ -57,13 +60,12 @@ export function createApiListener(handler: ApiHandler, options: ApiListenerOptio
       response.destroy();
     });
   };
+  const bothProtocols = { ALPNCallback: protocolChooser(draining), maxHeaderSize: MAX_HEADER_BYTES };
   const server = tls
     ? // Trust only explicitly configured client CAs. Loading the default CAs would take 25 ms.
-      createTlsServer(
-        { minVersion: "TLSv1.2", ca: [], ...(http2 && { ALPNCallback: protocolChooser(draining) }), ...tls },
-        answer,
-      )
+      createTlsServer({ minVersion: "TLSv1.2", ca: [], ...(http2 && bothProtocols), ...tls }, answer)
     : createServer(answer);
+  if (http2) server.maxHeadersCount = MAX_HEADERS;
   server.on("clientError", refuseMalformed);
   const timeouts = new PeerTimeouts(API_LIMITS, clock);
   if (tls) server.on("connection", (socket: Socket) => timeouts.watchHandshake(socket));

@@ -9,6 +9,8 @@ import { SESSION_OPTIONS } from "../grpc/session-options.ts";
 import type { PeerTimeouts } from "./peer-timeouts.ts";
 
 const MAX_SESSION_MEGABYTES = 128;
+/** The Kubernetes API server forwards each of a user's groups as a header. Node.js allows 128 headers by default. */
+export const MAX_HEADERS = 2000;
 /** A GOAWAY frame without an error and with the highest stream ID: open no more requests, but none is refused (RFC 9113, 6.8). */
 const SHUTDOWN_NOTICE = Buffer.from("000008070000000000" + "7fffffff" + "00000000", "hex");
 
@@ -24,7 +26,8 @@ export class Http2Sessions {
     listener: (request: IncomingMessage, response: ServerResponse) => void,
     timeouts: PeerTimeouts,
   ) {
-    const http2 = createServer({ ...SESSION_OPTIONS, maxSessionMemory: MAX_SESSION_MEGABYTES }, (request, response) =>
+    const options = { ...SESSION_OPTIONS, maxSessionMemory: MAX_SESSION_MEGABYTES, maxHeaderListPairs: MAX_HEADERS };
+    const http2 = createServer(options, (request, response) =>
       // The compatibility API has what the listener uses.
       listener(request as unknown as IncomingMessage, response as unknown as ServerResponse),
     );
