@@ -62,7 +62,7 @@ const REASONS_BY_CODE: Readonly<Partial<Record<FailureCode, Reason>>> = {
 const OVERLOAD_PREFIX = "too many ";
 const TOO_MANY_KEYS = `${OVERLOAD_PREFIX}new idempotency keys`;
 const NO_KEYS =
-  /^could not record the (idempotency key|exclusive key|world name): .*(cannot (create|get) resource|could not find the requested resource)/;
+  /^could not record the (idempotency key|exclusive key|world name): .*(cannot (create|get) resource|could not find the requested resource|returned 404 without a Status)/;
 
 function usualReason(code: FailureCode, message: string): Reason {
   if (code === "Unavailable" && message.startsWith(OVERLOAD_PREFIX)) return "OVERLOADED";

@@ -7,6 +7,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { responseError } from "#kube/transport/response-error.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -266,9 +267,12 @@ test("a running world survives the loss of its record", async () => {
   expect(await send(await world.engine(), "p2")).toBe("a");
 });
 
-test("an account that may not store keys opens no world", async () => {
+test.each([
+  ["may not store keys", statusError("Forbidden", 'User "allocator" cannot create resource "allocationkeys"')],
+  ["lacks their CRD", statusError("NotFound", "the server could not find the requested resource")],
+  ["lacks their CRD, and is told so in plain text", responseError(404, "404 page not found")],
+])("an allocator that %s opens no world", async (_, error) => {
   const { world, send, players } = await open();
-  const error = statusError("Forbidden", 'User "allocator" cannot create resource "allocationkeys"');
   await expect(send(await world.engine(atCall(1, { type: "refuse", error })), "p1")).rejects.toMatchObject({
     message: expect.stringContaining("could not record the world name"),
     reported: { reason: "KEYS_UNAVAILABLE" },
