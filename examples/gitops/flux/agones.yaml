@@ -1,4 +1,4 @@
-# Agones, before a switch to Stadion. Copy `upgrade` into your own HelmRelease.
+# Agones, before a switch to Stadion. Copy `upgrade`, `waitStrategy` and `healthCheckExprs` into your own HelmRelease.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: HelmRepository
 metadata:
@@ -22,6 +22,10 @@ spec:
   interval: 10m
   # Server-side apply refuses the CRDs of some Agones versions.
   install: { serverSideApply: false }
+  # Stadion's node SDK server is upgraded node by node, which can outlast Flux's timeout. A rollback would restart it once more.
+  waitStrategy: { name: poller }
+  healthCheckExprs:
+    - { apiVersion: apps/v1, kind: DaemonSet, current: "true" }
   upgrade:
     # Without this, a chart with another name makes Flux uninstall the release, which deletes every game server.
     chartNameChangeStrategy: InPlaceUpdate

@@ -29,6 +29,10 @@ metadata:
 spec:
   chartRef: { kind: OCIRepository, name: stadion }
   interval: 10m
+  # The node SDK server is upgraded node by node, which can outlast Flux's timeout. A rollback would restart it once more.
+  waitStrategy: { name: poller }
+  healthCheckExprs:
+    - { apiVersion: apps/v1, kind: DaemonSet, current: "true" }
   upgrade:
     # Rolls back a failed upgrade.
     remediation: { remediateLastFailure: true }
