@@ -47,6 +47,8 @@ beforeAll(async () => {
   copySources(repository);
   for (const command of ["init -q", "add -A", "-c user.name=test -c user.email=test@example.com commit -qm test"])
     await output(repository, ["git", ...command.split(" ")]);
+  // The README's `init` step leaves this in a clone.
+  writeFileSync(join(repository, "examples/arena/fleet.yaml"), "");
   sources.tarball = join(repository, await output(repository, ["npm", "pack", "--silent"]));
 });
 
@@ -93,6 +95,12 @@ async function expectOwnNode(project: string, packageManager = ["npm"]) {
   expect((await output(project, [...packageManager, "run", "which-node"])).split("\n")).toContain(NODES[0]);
   expect(readdirSync(join(project, "node_modules/.bin"))).toEqual(["stadion"]);
 }
+
+test("the package has the README's game, and not the manifest that was written for it", async () => {
+  const files = (await output(home, ["tar", "-tzf", sources.tarball])).split("\n");
+  expect(files.filter((file) => file.includes("examples/arena/"))).toEqual(["package/examples/arena/server.mjs"]);
+  expect(files).toContain("package/examples/tutorial/fleet.yaml");
+});
 
 describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
   const tags = source === "git" ? ["full"] : [];
