@@ -10,6 +10,7 @@ import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentPort } from "#local/agent.ts";
+import type { SilenceAdvice } from "#operations/silent-game.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
 import type { WrapperOptions } from "#wrapper/options.ts";
 import { gamePorts, portAdvice } from "./run-ports.ts";
@@ -38,7 +39,7 @@ export async function unmetCondition(
   agent: AgentPort,
   server: GameServer,
   { readyOnLog, readyOnPort, protocol }: WrapperOptions,
-): Promise<string> {
+): Promise<SilenceAdvice> {
   const { namespace = "", name = "" } = server.metadata;
   const port = readyOnPort === true ? server.spec.ports?.[0]?.hostPort : readyOnPort;
   const containers = await agent.containers().catch(() => []);
@@ -51,13 +52,11 @@ export async function unmetCondition(
   const buffering = readyOnLog
     ? ' If it buffers its output, put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.'
     : "";
-  return [
-    `  The game is running, and has yet to ${conditions.filter(Boolean).join(" and ")}.`,
-    advice && `  ${advice}`,
-    output === "" ? `  It has printed nothing.${buffering}` : output,
-  ]
-    .filter(Boolean)
-    .join("\n");
+  const unmet = `  The game is running, and has yet to ${conditions.filter(Boolean).join(" and ")}.`;
+  return {
+    cause: advice ? `${unmet}\n  ${advice}` : unmet,
+    output: output === "" ? `  It has printed nothing.${buffering}` : output,
+  };
 }
 
 /** What to do if a new version fails. `undo` is the command that rolls back. */

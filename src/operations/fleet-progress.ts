@@ -5,18 +5,18 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
-import { EVENTS, PODS } from "#api/core/resources.ts";
+import { EVENTS } from "#api/core/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { describeCause } from "#rules/fleet/start-messages.ts";
-import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 import { namespaceFlag, stadionAt } from "./hints.ts";
 import { Outage, type Printer } from "./outage.ts";
+import { Silence, type SilenceAdvice } from "./silent-game.ts";
 
 /** Polling interval, in addition to watch events. */
 const POLL_MS = 500;
@@ -26,16 +26,7 @@ const PROGRESS_INTERVAL_MS = 3_000;
 const WARNINGS_MS = 2_000;
 /** Delay before troubleshooting hints are printed. */
 const SLOW_MS = 15_000;
-/** A game that has not called Ready after this long may lack SDK integration. */
-const SILENT_MS = 5_000;
 const GIVE_UP_ATTEMPTS = 4;
-/** The state of a server whose process runs and has not called Ready. */
-const SILENT = "Scheduled";
-const MUST_SPEAK = [
-  "  A game must call the SDK's Ready, then Health every few seconds. The SDK server's ports are in the",
-  "  environment variables AGONES_SDK_GRPC_PORT and AGONES_SDK_HTTP_PORT.",
-  "  A game without an SDK needs a --ready-on-log or --ready-on-port condition that it meets.",
-].join("\n");
 
 export interface FleetTarget {
   /** Selects servers of the awaited version; all by default. Other servers count only while in use. */
@@ -64,7 +55,7 @@ export interface WaitOptions extends FleetTarget {
   /** Selects the Warning events that the caller prints itself. */
   readonly skipsEvent?: (event: Event) => boolean;
   /** Replaces the advice about a game that runs but has not called Ready. */
-  readonly explainSilence?: (server: GameServer) => Promise<string>;
+  readonly explainSilence?: (server: GameServer) => Promise<SilenceAdvice>;
 }
 
 /** Its code is `TimedOut`, which is how the wait would have ended later. */
@@ -74,18 +65,10 @@ export class StartsFailError extends StadionError {}
  * Waits until a fleet has its desired number of Ready servers and no surplus, printing progress and warnings. Returns
  * the servers sorted by name.
  */
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function waitForFleet(options: WaitOptions): Promise<readonly GameServer[]> {
   const { client, namespace, fleet, terminal, clock, signal, timeoutMs } = options;
   const started = clock.monotonic();
-  const warned = new Set<string>();
-  let printed = { line: "", count: "", at: 0 };
-  let nextLook = WARNINGS_MS;
   let helped = false;
-  let silence: { readonly name: string | undefined; readonly since: number } | undefined;
-  let advice: string | undefined;
-  let failure: StartFailure | undefined;
-  let earlier: { failure?: StartFailure } | undefined;
   const look = async () =>
     Promise.all([
       (await options.readTarget?.()) ?? options,
@@ -94,6 +77,8 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     ]);
   const outage = new Outage(options);
   const about = new Subjects(options);
+  const [progress, failures] = [new Progress(options), new StartFailures(options, about)];
+  const silence = new Silence(client, terminal, options.explainSilence);
   using changes = new FleetChanges(options);
   for (;;) {
     const changed = changes.next();
@@ -114,78 +99,120 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     const living = items.filter((server) => !server.metadata.deletionTimestamp && !isDevelopment(server));
     const ready = living.filter((server) => isReady(server, target.isCurrent));
     const pending = options.pendingOf?.(current) ?? pendingChange(target, living);
-    const surplus = surplusOf(ready, wanted);
     const waited = clock.monotonic() - started;
-    const done = ready.length >= wanted && surplus === 0 && !pending;
-    const line = progressLine(fleet, living, ready, wanted);
-    // Changes between states before Ready are printed less often.
-    const count = `${ready.length} ${surplus} ${wanted}`;
-    if (line !== printed.line && (done || count !== printed.count || waited - printed.at >= PROGRESS_INTERVAL_MS)) {
-      terminal.err(line);
-      printed = { line, count, at: waited };
-    }
+    const done = ready.length >= wanted && surplusOf(ready, wanted) === 0 && !pending;
+    progress.print(living, ready, wanted, waited, done);
     if (done) return ready.toSorted(byName);
 
-    const isDue = waited >= Math.min(nextLook, timeoutMs);
-    // If the cluster is unreachable, the next poll reports it.
-    const sets = isDue || !earlier ? await about.sets().catch(() => undefined) : undefined;
-    if (sets) {
-      failure = startFailureOf(current, sets);
-      // With a short delay, the warnings of the next attempt say the same.
-      if (failure && !earlier && failure.delaySeconds * 1000 > WARNINGS_MS)
-        terminal.err(earlierFailure(failure, options));
-      // An old server that is still saving may hold a lock that the new ones need.
-      const isReplacing = items.some(
-        (server) => server.metadata.deletionTimestamp && target.isCurrent?.(server) === false,
-      );
-      if (!earlier || !failure || isReplacing) earlier = { failure };
-    }
-    if (isDue) {
-      nextLook = waited + WARNINGS_MS;
-      for (const warning of await about.warnings(sets ?? []).catch(() => [])) {
-        const kind = kindOf(warning);
-        if (!warned.has(kind)) terminal.err(`  Warning: ${warning.replaceAll("\n", "\n    ")}`);
-        warned.add(kind);
-      }
-    }
-    const busy = ready.filter(isBusy).length;
-    const standing = `fleet ${fleet} has ${idleOf(ready, wanted)} of ${wanted} servers Ready${busy > 0 ? ` and ${busy} in use` : ""}${surplus > 0 ? `, and ${surplus} too many,` : ""} after ${Math.round(waited / 1000)} s`;
-    if (options.failFast && sets && failure && keepsFailing(failure, earlier?.failure))
-      throw new StartsFailError("TimedOut", `${standing}, and its game keeps failing: ${failure.cause}`);
-    const scheduled = living.find((server) => server.status?.state === SILENT && target.isCurrent?.(server) !== false);
-    const notStarted = scheduled && (await whyNotStarted(client, scheduled));
-    const silent = notStarted ? undefined : scheduled;
-    // Each server of a game that keeps crashing is silent too, but not for long.
-    if (silent?.metadata.name !== silence?.name) silence = { name: silent?.metadata.name, since: waited };
-    const isLong = waited - (silence?.since ?? waited) >= SILENT_MS;
-    if (silent && (waited >= timeoutMs ? isLong || !failure : isLong && advice === undefined)) {
-      const latest = (await options.explainSilence?.(silent)) ?? MUST_SPEAK;
-      if (latest !== advice) terminal.err(latest);
-      advice = latest;
-    }
-    if (waited >= timeoutMs)
-      throw new StadionError(
-        "TimedOut",
-        [standing, failure?.cause ?? notStarted ?? (silent ? "its game is running but has not become Ready" : pending)]
-          .filter(Boolean)
-          .join("; "),
-      );
+    const standing = `${standingOf(fleet, ready, wanted)} after ${Math.round(waited / 1000)} s`;
+    const isFailing = await failures.look(current, items, target, waited);
+    const { cause } = failures;
+    if (options.failFast && isFailing)
+      throw new StartsFailError("TimedOut", `${standing}, and its game keeps failing: ${cause}`);
+    const awaited = living.filter((server) => target.isCurrent?.(server) !== false);
+    const isOver = waited >= timeoutMs;
+    const notReady = await silence.look(awaited, { waited, isOver, startsFail: cause !== undefined });
+    if (isOver) throw new StadionError("TimedOut", [standing, cause ?? notReady ?? pending].filter(Boolean).join("; "));
     if (waited > SLOW_MS && !helped) {
       helped = true;
-      const stadion = stadionAt(options.dataDir);
-      terminal.err(
-        `  Still waiting. To investigate, run: ${stadion} get events -n ${namespace}   and: ${stadion} logs fleet/${fleet} -n ${namespace}`,
-      );
+      terminal.err(stillWaiting(options));
     }
     await changed;
     signal.throwIfAborted();
   }
 }
 
-/** A server is Scheduled before its game starts, as while its build is being copied. */
-async function whyNotStarted(client: Client, server: GameServer): Promise<string | undefined> {
-  const pod = await client.get(PODS, server.metadata.namespace ?? "", nameOf(server)).catch(() => undefined);
-  return pod?.status?.containerStatuses?.some(({ state }) => state?.waiting) ? whyNotReady(server, pod) : undefined;
+function stillWaiting({ dataDir, fleet, namespace }: WaitOptions): string {
+  const stadion = stadionAt(dataDir);
+  return [
+    `  Still waiting. For the likely cause, run: ${stadion} why fleet/${fleet} -n ${namespace}`,
+    `  For details, run: ${stadion} get events -n ${namespace}   and: ${stadion} logs fleet/${fleet} -n ${namespace}`,
+  ].join("\n");
+}
+
+function standingOf(fleet: string, ready: readonly GameServer[], wanted: number): string {
+  const [busy, surplus] = [ready.filter(isBusy).length, surplusOf(ready, wanted)];
+  return `fleet ${fleet} has ${idleOf(ready, wanted)} of ${wanted} servers Ready${busy > 0 ? ` and ${busy} in use` : ""}${surplus > 0 ? `, and ${surplus} too many,` : ""}`;
+}
+
+/** Prints the fleet's counts when they change. */
+class Progress {
+  readonly #options: WaitOptions;
+  #printed = { line: "", count: "", at: 0 };
+
+  constructor(options: WaitOptions) {
+    this.#options = options;
+  }
+
+  print(
+    living: readonly GameServer[],
+    ready: readonly GameServer[],
+    wanted: number,
+    waited: number,
+    done: boolean,
+  ): void {
+    const line = progressLine(this.#options.fleet, living, ready, wanted);
+    // Changes between states before Ready are printed less often.
+    const count = `${ready.length} ${surplusOf(ready, wanted)} ${wanted}`;
+    const isDue = done || count !== this.#printed.count || waited - this.#printed.at >= PROGRESS_INTERVAL_MS;
+    if (line === this.#printed.line || !isDue) return;
+    this.#options.terminal.err(line);
+    this.#printed = { line, count, at: waited };
+  }
+}
+
+/** Follows the fleet's failed starts, and prints its warnings. */
+class StartFailures {
+  readonly #options: WaitOptions;
+  readonly #about: Subjects;
+  readonly #warned = new Set<string>();
+  #nextLook = WARNINGS_MS;
+  #failure: StartFailure | undefined;
+  #earlier: { failure?: StartFailure } | undefined;
+
+  constructor(options: WaitOptions, about: Subjects) {
+    this.#options = options;
+    this.#about = about;
+  }
+
+  get cause(): string | undefined {
+    return this.#failure?.cause;
+  }
+
+  /** Returns true if the game keeps failing. */
+  async look(
+    fleet: Fleet,
+    servers: readonly GameServer[],
+    { isCurrent }: FleetTarget,
+    waited: number,
+  ): Promise<boolean> {
+    const isDue = waited >= Math.min(this.#nextLook, this.#options.timeoutMs);
+    // If the cluster is unreachable, the next poll reports it.
+    const sets = isDue || !this.#earlier ? await this.#about.sets().catch(() => undefined) : undefined;
+    if (sets) {
+      const failure = startFailureOf(fleet, sets);
+      // With a short delay, the warnings of the next attempt say the same.
+      if (failure && !this.#earlier && failure.delaySeconds * 1000 > WARNINGS_MS)
+        this.#options.terminal.err(earlierFailure(failure, this.#options));
+      // An old server that is still saving may hold a lock that the new ones need.
+      const isReplacing = servers.some((server) => server.metadata.deletionTimestamp && isCurrent?.(server) === false);
+      if (!this.#earlier || !failure || isReplacing) this.#earlier = { failure };
+      this.#failure = failure;
+    }
+    if (isDue) {
+      this.#nextLook = waited + WARNINGS_MS;
+      await this.#printWarnings(sets ?? []);
+    }
+    return !!sets && !!this.#failure && keepsFailing(this.#failure, this.#earlier?.failure);
+  }
+
+  async #printWarnings(sets: readonly GameServerSet[]): Promise<void> {
+    for (const warning of await this.#about.warnings(sets).catch(() => [])) {
+      const kind = kindOf(warning);
+      if (!this.#warned.has(kind)) this.#options.terminal.err(`  Warning: ${warning.replaceAll("\n", "\n    ")}`);
+      this.#warned.add(kind);
+    }
+  }
 }
 
 interface StartFailure {

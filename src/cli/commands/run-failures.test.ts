@@ -1,5 +1,5 @@
 /** How `run` passes variables, and reports a game that does not start. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { expandVariables } from "#api/core/variables.ts";
@@ -145,4 +145,29 @@ test("a game that crashes at each start has its error printed once, without advi
   await clock.advance(12_000);
   stop.abort();
   expect(lines.filter((line) => !line.startsWith("Fleet arena"))).toEqual([expect.stringContaining("at main")]);
+});
+
+test("a cause that shows only after a long load is printed once, and new output alone is not", async () => {
+  const clock = new FakeClock();
+  const started = clock.monotonic();
+  const waited = () => clock.monotonic() - started;
+  const list = async (type: object) => ({
+    items: type === GAMESERVERS ? [{ metadata: { name: "a" }, status: { state: "Scheduled" } }] : [],
+  });
+  const client = { list, get: async () => ({ spec: { replicas: 1 } }), watch: async () => [] } as never;
+  const lines: string[] = [];
+  const terminal = { out() {}, err: (line: string) => void lines.push(line) };
+  const explainSilence = async () => ({
+    cause: waited() < 25_000 ? "no port" : `TCP port ${waited()}`,
+    output: `loaded ${waited()}`,
+  });
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const options = { client, dataDir: "", namespace: "default", fleet: "arena", terminal, clock, timeoutMs: 120_000 };
+  void waitForFleet({ ...options, explainSilence, signal: stop.signal }).catch(() => {});
+  const expected = [/^Fleet arena/, /^no port\nloaded/, /why fleet\/arena/, /^TCP port/];
+  for (const ms of [31_000, 60_000]) {
+    await clock.advance(ms);
+    expect(lines).toEqual(expected.map((line) => expect.stringMatching(line)));
+  }
 });
