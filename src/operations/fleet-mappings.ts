@@ -17,8 +17,8 @@ import {
 import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { statOf } from "./builds.ts";
-import { changeImages, gameOf, loadImages } from "./images.ts";
-import { realPath } from "./snapshots/paths.ts";
+import { changeImages, fleetMapping, gameOf, loadImages } from "./images.ts";
+import { isSameFolder } from "./snapshots/paths.ts";
 import { fleetUses, type ImageUse, serverUses } from "./used-images.ts";
 
 /** A command has this long to apply the fleet whose entry it has stored. */
@@ -52,16 +52,21 @@ function usersOf({ fleets, uses }: Cluster, image: string, shared: ImageCommand 
   return { declaring, following };
 }
 
-const isSameFolder = (a = "", b = ""): boolean => realPath(a) === realPath(b);
-
 const isSameBuild = (a: ImageCommand, b: ImageCommand): boolean =>
   a.snapshot || b.snapshot ? a.snapshot?.id === b.snapshot?.id : isSameFolder(a.cwd, b.cwd);
+
+/** A fleet's image, and the folder that its manifest declares. */
+export interface Declaration {
+  readonly image: string;
+  readonly fleet: string;
+  readonly folder: string;
+}
 
 /** The mapping that a fleet runs the image with already, or else the one that is in use for its folder. */
 export async function mappingInUse(
   client: Client,
   shared: ImageCommand | undefined,
-  { image, fleet, folder }: { readonly image: string; readonly fleet: string; readonly folder: string },
+  { image, fleet, folder }: Declaration,
 ): Promise<ImageCommand | undefined> {
   if (!shared) return undefined;
   const { declaring, following } = usersOf(await fleetUses(client), image, shared);
@@ -72,6 +77,36 @@ export async function mappingInUse(
     others.find((each) => isSameFolder(sourceFolder(each), folder)) ??
     others.find((each) => isSameFolder(declaredFolder(each), folder))
   );
+}
+
+/** The other image as which the files `id` were released from this folder, or to this fleet. Undefined if they are new, or this image has them. */
+export async function earlierImage(
+  client: Client,
+  map: ImageMap,
+  { image, fleet, folder }: Declaration,
+  id: string,
+): Promise<string | undefined> {
+  const withFiles = (shared: ImageCommand): ImageCommand[] =>
+    [shared, ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping)].filter(
+      ({ snapshot }) => snapshot?.id === id,
+    );
+  const known = Object.entries(map).filter(([, shared]) => withFiles(shared).length > 0);
+  if (known.length === 0 || known.some(([name]) => name === image)) return undefined;
+  const { uses } = await fleetUses(client);
+  const hasRun = (name: string, shared: ImageCommand): boolean =>
+    mappingOf(shared, fleet).snapshot?.id === id && uses.some((use) => use.image === name && use.fleet === fleet);
+  return known.findLast(
+    ([name, shared]) =>
+      hasRun(name, shared) || withFiles(shared).some((each) => isSameFolder(sourceFolder(each), folder)),
+  )?.[0];
+}
+
+/** What a promotion gets: the image's own mapping, unless every fleet has another build. */
+export async function promotedMapping(client: Client, image: string, shared: ImageCommand): Promise<ImageCommand> {
+  const { declaring, following } = usersOf(await fleetUses(client), image, shared);
+  const others = [...declaring.values()];
+  const isUsed = following.length > 0 || others.some((each) => isSameBuild(each, shared));
+  return (!isUsed && others[0]) || mappingOf(shared);
 }
 
 export interface Assignment {
@@ -159,6 +194,10 @@ function withEntries(shared: ImageCommand, keeps: (fleet: string, entry: FleetMa
 async function withoutSpareEntries(client: Client, map: ImageMap, cluster: Cluster): Promise<ImageMap> {
   const next = { ...map };
   let servers: readonly ImageUse[] | undefined;
+  // However often a fleet is promoted, `earlierImage` must still know the files in its own folder.
+  const promoted = new Set(cluster.fleets.filter((fleet) => fleetMapping(map, fleet)?.folder).map(objectKey));
+  const isRemembered = (fleet: string, { snapshot, folder }: ImageCommand): boolean =>
+    !!snapshot && !folder && promoted.has(fleet);
   for (const [image, shared] of Object.entries(map)) {
     if (!shared.fleets) continue;
     const { declaring, following } = usersOf(cluster, image, shared);
@@ -166,7 +205,7 @@ async function withoutSpareEntries(client: Client, map: ImageMap, cluster: Clust
     for (const [fleet, { mapping, appliedAt }] of Object.entries(shared.fleets)) {
       if (declaring.has(fleet)) {
         if (deepEqual(mapping, mappingOf(shared))) spare.add(fleet);
-      } else if (systemClock.now() - appliedAt > GRACE_MS) {
+      } else if (systemClock.now() - appliedAt > GRACE_MS && !isRemembered(fleet, mapping)) {
         servers ??= await serverUses(client);
         if (!servers.some((use) => use.image === image && use.fleet === fleet)) spare.add(fleet);
       }

@@ -1,12 +1,11 @@
 /** Maps a Fleet's image to a folder, for `run` and `apply`, so that the local cluster needs no `images add`. */
-import { realpathSync } from "node:fs";
-import { basename, dirname, relative, resolve } from "node:path";
+import { basename, relative, resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
-import { StatusError } from "#api/meta/status.ts";
 import {
   type ImageCommand,
+  type ImageMap,
   isFromManifest,
   LOCAL_COPY_ANNOTATION,
   LOCAL_FOLDER_ANNOTATION,
@@ -16,30 +15,24 @@ import {
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
-import { isProgramPath, programFile } from "#runtime/program-path.ts";
-import { type Applied, applyManifest } from "./apply.ts";
+import type { Applied } from "./apply.ts";
 import { isKind } from "./apply-batch.ts";
-import { buildFiles, changedFiles, readBuild, statOf } from "./builds.ts";
+import { buildFiles, changedFiles, readBuild } from "./builds.ts";
+import { fileOf, folderOf, keyOf, previewFleet, previewGame, problemOf } from "./declared-folder.ts";
 import { StadionError } from "./errors.ts";
-import {
-  type Assigned,
-  type Assignment,
-  assignMapping,
-  mappingInUse,
-  previewMapping,
-  unassignMapping,
-} from "./fleet-mappings.ts";
+import { type Assigned, type Assignment, assignMapping, previewMapping, unassignMapping } from "./fleet-mappings.ts";
 import { fleetMapping, gameOf, loadImages } from "./images.ts";
-import { SOURCES } from "./manifest-errors/source.ts";
-import { Resources } from "./resources.ts";
+import { taggedBuild } from "./promotion.ts";
 import {
   asksForCopy,
   type CopiedGame,
+  checkUndeclared,
   failedSnapshotWarning,
+  type NextGame,
   releasedSnapshot,
   snapshotMapping,
 } from "./snapshots/manifest.ts";
-import type { ScanOptions } from "./snapshots/store.ts";
+import { type ScanOptions, scanBuild } from "./snapshots/store.ts";
 
 export type FolderMapping = Required<Pick<ImageCommand, "command" | "cwd" | "build">> & Pick<ImageCommand, "snapshot">;
 
@@ -106,25 +99,31 @@ export async function mapLocalFolder(
   manifest: KubeObject,
   options: MapOptions,
 ): Promise<string | undefined> {
-  const { namespace, dryRun, warned } = options;
+  const { namespace, warned } = options;
   if (!isKind(manifest, FLEETS)) return undefined;
   const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
   const isCopied = asksForCopy(manifest);
   const images = await loadImages(client);
   const stated = keyOf(manifest, namespace);
-  if (typeof folder !== "string" && !Object.values(images).some(({ fleets }) => fleets?.[stated])) return undefined;
+  // A fleet that declares no folder may have an entry to give up, or get a snapshot that needs checking.
+  const mayApply = ({ fleets, copiedFromManifest }: ImageCommand): boolean =>
+    !!(fleets?.[stated] ?? copiedFromManifest);
+  if (typeof folder !== "string" && !Object.values(images).some(mayApply)) return undefined;
   // A rejected fleet must change no mapping. The caller's own attempt reports the error.
   const preview = await previewFleet(transport, manifest, namespace);
   if (!preview) return undefined;
   const [next, before] = [preview.object as unknown as Fleet, preview.before as Fleet | undefined];
   const [fleet, game] = [objectKey(next), gameOf(next.spec.template)];
   const { image = "", command = [], args = [] } = game;
+  const mapped = mappedCommand(images, image);
+  const running = before && fleetMapping(images, before);
+  const nextGame = { game, fleet: before, running, keepsServers: !preview.replacesServers };
   if (typeof folder !== "string") {
     // The annotation stays if another tool has set it.
-    if (!dryRun && !next.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION]) await unassignMapping(client, image, fleet);
+    if (!next.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION])
+      await followImage(client, images, fleet, nextGame, { ...options, dataDir });
     return undefined;
   }
-  const mapped = mappedCommand(images, image);
   if (mapped && !isFromManifest(mapped)) {
     warnOfOwnMapping(next, mapped, isCopied, warned);
     return undefined;
@@ -132,15 +131,15 @@ export async function mapLocalFolder(
   const cwd = folderOf(manifest, folder);
   const problem = problemOf(cwd, command[0]);
   const released = await releasedSnapshot(client, image, mapped, isCopied);
-  const running = before && fleetMapping(images, before);
   const target = { image, fleet, isNamed: manifest.metadata.name !== undefined };
   if (isCopied) {
     await options.beforeCopy?.();
-    const used = released && (await mappingInUse(client, images[image], { image, fleet, folder: cwd }));
-    // A new fleet without a build can only mean the tag's snapshot.
-    const tagged = released && problem && !before ? mapped : undefined;
-    const copied = { game, folder: cwd, problem, fleet: before, running, keepsServers: !preview.replacesServers };
-    await mapCopy(client, target, copied, used ?? tagged, { ...options, dataDir, manifest: fileOf(manifest) });
+    const scan = { ...options, dataDir, manifest: fileOf(manifest) };
+    const build = problem ? undefined : await scanBuild(cwd, scan);
+    const copied = { ...nextGame, folder: cwd, problem, build };
+    const context = { ...scan, client, transport, images, pending: pendingBeside(manifest, options) };
+    const tagged = await taggedBuild({ image, fleet, folder: cwd }, released && images[image], copied, context);
+    await mapCopy(client, target, { ...copied, ...tagged }, tagged?.mapping, scan);
     return image;
   }
   const own = fleetMapping(images, next);
@@ -162,6 +161,25 @@ export async function mapLocalFolder(
   return image;
 }
 
+/** The other manifests of this command that have not been applied. */
+const pendingBeside = (manifest: KubeObject, { batch = [], dryRun }: MapOptions): readonly KubeObject[] =>
+  dryRun ? batch.filter((each) => each !== manifest) : batch.slice(batch.indexOf(manifest) + 1);
+
+/** Gives a fleet that declares no folder the image's own mapping. */
+async function followImage(
+  client: Client,
+  images: ImageMap,
+  fleet: string,
+  next: NextGame,
+  { dataDir, dryRun, warned }: MapOptions & ScanOptions,
+): Promise<void> {
+  const { image = "" } = next.game;
+  const { snapshot, copiedFromManifest } = mappedCommand(images, image) ?? {};
+  if (snapshot && copiedFromManifest)
+    for (const warning of await checkUndeclared(next, snapshot, dataDir)) warned(warning);
+  if (!dryRun && images[image]?.fleets?.[fleet]) await unassignMapping(client, image, fleet);
+}
+
 interface Target extends Omit<Assignment, "mapping"> {
   /** False if the API server generates the fleet's name, so that it can have no mapping of its own. */
   readonly isNamed: boolean;
@@ -177,7 +195,8 @@ async function mapCopy(
 ): Promise<void> {
   const taken = await snapshotMapping({ ...copied, released: inUse?.snapshot }, options);
   const mapping = taken?.mapping ?? (inUse && declaredIn(copied.folder, inUse));
-  const assigned = mapping && (await assign(client, { ...target, mapping, keep: taken?.keep }, options));
+  const keep = (taken ?? copied.unstored)?.keep;
+  const assigned = mapping && (await assign(client, { ...target, mapping, keep }, options));
   const [other] = assigned?.apart ?? [];
   if (other && !inUse)
     options.warned(
@@ -278,19 +297,6 @@ function overrides(own: readonly string[], { command, cwd = "." }: ImageCommand)
   return differs && !problemOf(cwd, own[0]);
 }
 
-const keyOf = ({ metadata }: KubeObject, namespace: string): string =>
-  objectKey({ metadata: { namespace, ...metadata } });
-
-const folderOf = (manifest: KubeObject, declared: string): string =>
-  resolve(dirname(fileOf(manifest) ?? "."), declared);
-
-/** Undefined if the API server rejects it. */
-const previewFleet = (transport: Transport, manifest: KubeObject, namespace: string): Promise<Applied | undefined> =>
-  applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch((error: unknown) => {
-    if (!(error instanceof StatusError)) throw error;
-    return undefined;
-  });
-
 /** Whether this command will also give another fleet the image from this folder, without copying it. */
 async function movesToo(
   transport: Transport,
@@ -302,20 +308,6 @@ async function movesToo(
   const { [LOCAL_FOLDER_ANNOTATION]: folder, [LOCAL_COPY_ANNOTATION]: copy = "false" } =
     manifest?.metadata.annotations ?? {};
   if (!manifest || typeof folder !== "string" || copy !== "false" || folderOf(manifest, folder) !== cwd) return false;
-  const preview = await previewFleet(transport, manifest, namespace);
-  const game = preview && gameOf((preview.object as unknown as Fleet).spec.template);
+  const game = await previewGame(transport, manifest, namespace);
   return game?.image === image && !problemOf(cwd, game.command?.[0]);
-}
-
-/** Undefined unless the manifest was read from a regular file. */
-function fileOf(manifest: KubeObject): string | undefined {
-  const text = SOURCES.get(manifest)?.text;
-  return typeof text === "object" && statOf(text.name)?.isFile() ? realpathSync(text.name) : undefined;
-}
-
-function problemOf(cwd: string, program: string | undefined): string | undefined {
-  if (!program) return "the game's container has no command";
-  if (!statOf(cwd)?.isDirectory()) return `${cwd} is not a folder`;
-  const file = resolve(cwd, programFile(program));
-  return isProgramPath(program) && !statOf(file) ? `${file} does not exist` : undefined;
 }

@@ -3,12 +3,21 @@ import { resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import { type Build, type ImageMap, recordedBuild, type Snapshot, wrapperArguments } from "#api/stadion/image-map.ts";
+import {
+  type Build,
+  type ImageCommand,
+  type ImageMap,
+  recordedBuild,
+  type Snapshot,
+  wrapperArguments,
+} from "#api/stadion/image-map.ts";
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
 import { fleetMapping, gameOf, imagesOf } from "./images.ts";
-import { changedLinks } from "./snapshots/links.ts";
+import { runningEntries } from "./snapshots/check-promotion.ts";
+import { changedLinks, differingLinks } from "./snapshots/links.ts";
 import { originalCodeWarnings } from "./snapshots/original-code.ts";
+import { isSameFolder } from "./snapshots/paths.ts";
 import { readSnapshot, snapshotsFolder } from "./snapshots/store.ts";
 
 /** For each revision, the files that have changed since `stadion run` released it. */
@@ -42,8 +51,10 @@ export async function lostBuild(
   const { command = [], args = [] } = gameOf(target.template);
   const [mapped, running] = [fleetMapping(map, fleet, target.template), fleetMapping(map, fleet)];
   if (mapped?.snapshot) {
-    const copied = { ...target, snapshot: mapped.snapshot, command: [...mapped.command, ...command, ...args] };
-    return dataDir === undefined ? undefined : snapshotProblem(copied, fleet, running?.snapshot, dataDir);
+    const { snapshot, folder } = mapped;
+    const isPromoted = folder !== undefined && !isSameFolder(folder, snapshot.source);
+    const copied = { ...target, snapshot, isPromoted, command: [...mapped.command, ...command, ...args] };
+    return dataDir === undefined ? undefined : snapshotProblem(copied, fleet, running, dataDir);
   }
   const build = recordedBuild(mapped);
   const files = changedFiles(build, await readBuild(Object.keys(build)));
@@ -65,13 +76,15 @@ export async function lostBuild(
 interface CopiedRevision {
   readonly number: number;
   readonly snapshot: Snapshot;
+  /** Its manifest declared another folder than the snapshot's. */
+  readonly isPromoted: boolean;
   readonly command: readonly string[];
 }
 
 async function snapshotProblem(
-  { number, snapshot, command }: CopiedRevision,
+  { number, snapshot, isPromoted, command }: CopiedRevision,
   fleet: Fleet,
-  running: Snapshot | undefined,
+  mapping: ImageCommand | undefined,
   dataDir: string,
 ): Promise<LostBuild | undefined> {
   const files = await readSnapshot(dataDir, snapshot);
@@ -80,7 +93,15 @@ async function snapshotProblem(
       message: `the snapshot of revision ${number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
       needsForce: true,
     };
-  const { lost, deadEnd, warnings } = running
+  const others = isPromoted && differingLinks((await runningEntries(dataDir, mapping)) ?? [], files.entries);
+  if (others)
+    return {
+      message: `revision ${number} is a snapshot of ${snapshot.source}, in which ${others}. The fleet may not keep its own saves`,
+      needsForce: true,
+      remedy: "Copy that build into the fleet's own folder and release it with a new tag",
+    };
+  const running = mapping?.snapshot;
+  const { lost, deadEnd, mayBeLog, warnings } = running
     ? changedLinks({ fleet, snapshot: running, files: await readSnapshot(dataDir, running) }, files.entries)
     : {
         warnings: [
@@ -96,7 +117,8 @@ async function snapshotProblem(
     ...(lost ? [`in revision ${number}, ${lost} ${problem}`] : []),
   ];
   if (messages.length === 0) return undefined;
-  const remedy = deadEnd ? "Put the saves there" : "Release that build again with the link";
+  const restore = mayBeLog ? "If it is a save, put it there. If it is a log, create the file" : "Put the saves there";
+  const remedy = deadEnd ? restore : "Release that build again with the link";
   return { message: messages.join(". Also, "), needsForce: !!lost, remedy };
 }
 

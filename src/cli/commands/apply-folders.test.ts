@@ -262,14 +262,20 @@ test("a fleet whose folder is broken is not released with another folder's files
   expect(await builds("b")).toEqual(["staging"]);
 });
 
-test("a copied fleet whose folder is broken is not released with another folder's snapshot", async () => {
-  const { apply, builds, at } = await setUp(true);
-  await apply("a", "production");
-  await apply("b", "staging", { tag: 2 });
-  rmSync(at("production", "game"));
-  for (const folder of ["production", "missing"]) expect((await apply("a", folder, { tag: 2 })).code).toBe(1);
-  expect(await builds("a")).toEqual(["production"]);
-});
+test.for(["production", "missing"])(
+  "a copied fleet without a build in %s is promoted, with a warning",
+  async (folder) => {
+    const { apply, builds, at } = await setUp(true);
+    await apply("a", "production");
+    await apply("b", "staging", { tag: 2 });
+    rmSync(at("production", "game"));
+    expect(await apply("a", folder, { tag: 2 })).toMatchObject({
+      code: 0,
+      err: expect.stringMatching(/snapshot of .*staging/),
+    });
+    expect(await builds("a")).toEqual(["staging"]);
+  },
+);
 
 test.for([
   ["is invalid", { metadata: { labels: { "bad key": "" } } }],

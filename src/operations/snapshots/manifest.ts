@@ -8,16 +8,18 @@ import {
   LOCAL_FOLDER_ANNOTATION,
   SNAPSHOT_CWD,
   type Snapshot,
+  sourceFolder,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
 import { gameOf } from "../images.ts";
 import { listRevisions, rollbackWarning } from "../rollout.ts";
 import { usedImages } from "../used-images.ts";
-import { checkRelease } from "./check-release.ts";
+import { checkPromotion } from "./check-promotion.ts";
+import { checkRelease, type Release } from "./check-release.ts";
 import { withRecordedLinks } from "./links.ts";
-import { pathProblem, variableWarnings } from "./paths.ts";
-import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
+import { isSameFolder, pathProblem, variableWarnings } from "./paths.ts";
+import { readSnapshot, type ScannedBuild, type ScanOptions, scanBuild } from "./store.ts";
 
 const refused = (message: string): StadionError => new StadionError("Refused", message);
 
@@ -59,17 +61,27 @@ export async function failedSnapshotWarning(client: Client, fleet: Fleet, image:
     : undefined;
 }
 
-export interface CopiedGame {
+/** A fleet's game as its manifest has it, and what the fleet runs until now. */
+export interface NextGame {
   readonly game: Partial<Container>;
-  readonly folder: string;
-  /** Why the folder has no build that can run. */
-  readonly problem: string | undefined;
-  readonly released: Snapshot | undefined;
-  /** The fleet until now, and the mapping of its image. */
   readonly fleet: Fleet | undefined;
   readonly running: ImageCommand | undefined;
   /** The manifest starts no rollout. */
   readonly keepsServers?: boolean;
+}
+
+export interface CopiedGame extends NextGame {
+  readonly folder: string;
+  /** Why the folder has no build that can run. */
+  readonly problem: string | undefined;
+  /** The folder's files, if they have been read. */
+  readonly build?: ScannedBuild | undefined;
+  /** The snapshot that the tag stands for already. */
+  readonly released: Snapshot | undefined;
+  /** Its files, if this command has yet to store them. */
+  readonly unstored?: ScannedBuild | undefined;
+  /** Why the fleet gets the snapshot of another folder, which new files in its own would prevent. */
+  readonly promotedBecause?: string | undefined;
 }
 
 interface SnapshotMapping {
@@ -78,44 +90,76 @@ interface SnapshotMapping {
   readonly keep: () => Promise<void>;
 }
 
-/** A mapping to a snapshot of the folder, unless the released one stays. Throws `StadionError` if no server could start. */
-export async function snapshotMapping(
-  {
-    game: { image = "", command = [], args = [], workingDir, env },
-    folder,
-    problem,
-    released,
-    fleet,
-    running,
-    keepsServers,
-  }: CopiedGame,
-  options: ScanOptions & { readonly warned: (warning: string) => void },
-): Promise<SnapshotMapping | undefined> {
+type Options = ScanOptions & { readonly warned: (warning: string) => void };
+
+export const copiedMapping = ({ command = [] }: Partial<Container>, snapshot: Snapshot): ImageCommand => ({
+  command: command.slice(0, 1),
+  cwd: SNAPSHOT_CWD,
+  snapshot,
+  copiedFromManifest: true,
+});
+
+/** A mapping to a snapshot of the folder, unless the released one stays. Throws `StadionError` if no server could start, or saves are at risk. */
+export async function snapshotMapping(copied: CopiedGame, options: Options): Promise<SnapshotMapping | undefined> {
+  const { game, folder, problem, released } = copied;
+  const { command = [], args = [], workingDir, env } = game;
   const badPath = pathProblem(folder, [...command, ...args], env, workingDir);
   if (badPath) throw refused(badPath);
   for (const warning of variableWarnings(folder, env)) options.warned(warning);
-  const isKept = released && hasSnapshot(options.dataDir, released);
-  if (problem && isKept) {
-    const origin = released.source === folder ? "" : ` of ${released.source}`;
-    return void options.warned(`image ${image} keeps its snapshot${origin}, although ${problem}`);
+  const build = problem ? undefined : (copied.build ?? (await scanBuild(folder, options)));
+  if (!build || (released && released.id !== build.snapshot.id)) {
+    for (const warning of await checkKept({ ...copied, build }, options.dataDir)) options.warned(warning);
+    return undefined;
   }
-  if (problem) throw refused(`cannot copy the build of image ${image}, because ${problem}`);
-  const build = await scanBuild(folder, options);
-  if (released && released.id !== build.snapshot.id) {
-    const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
-    if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
-    return void options.warned(`image ${image} keeps its snapshot, although ${change}`);
-  }
-  const release = {
-    dataDir: options.dataDir,
-    command: [...command, ...args],
-    fleet,
-    running: running?.snapshot,
-    withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
-    isUnchanged: keepsServers && running?.snapshot?.id === build.snapshot.id,
-  };
-  for (const warning of await checkRelease(build, release)) options.warned(warning);
-  const snapshot = withRecordedLinks(build.snapshot, released);
-  const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, copiedFromManifest: true };
-  return { mapping, keep: build.keep };
+  for (const warning of await checkRelease(build, releaseOf(copied, build.snapshot, options.dataDir)))
+    options.warned(warning);
+  return { mapping: copiedMapping(game, withRecordedLinks(build.snapshot, released)), keep: build.keep };
 }
+
+/** Checks the released snapshot, for a folder that has other files or none. Returns warnings. */
+async function checkKept(copied: CopiedGame, dataDir: string): Promise<string[]> {
+  const { folder, problem, build, released, unstored, promotedBecause } = copied;
+  const { image = "" } = copied.game;
+  const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
+  const files = released && (unstored ?? (await readSnapshot(dataDir, released)));
+  if (!files)
+    throw refused(
+      problem
+        ? `cannot copy the build of image ${image}, because ${problem}`
+        : `the snapshot of image ${image} is missing, and ${change}`,
+    );
+  const { source } = files.snapshot;
+  const isOwn = isSameFolder(source, folder);
+  const remedy = `Copy the build into ${folder}, with the fleet's own links${promotedBecause && copied.fleet ? "" : ", and give the image a new tag"}`;
+  const shared = !isOwn && (await checkPromotion(files, { ...copied, dataDir, image, own: build, remedy }));
+  return [
+    promotedBecause
+      ? `the fleet gets image ${image} as the snapshot of ${source}, because ${promotedBecause}`
+      : `image ${image} keeps its snapshot${isOwn ? "" : ` of ${source}`}, although ${problem ?? change}`,
+    ...(shared ? [shared] : []),
+    ...(await checkRelease(files, { ...releaseOf(copied, files.snapshot, dataDir), image })),
+  ];
+}
+
+/** Checks the snapshot that a fleet gets without declaring a folder. Returns warnings, and throws as `snapshotMapping` does. */
+export async function checkUndeclared(next: NextGame, snapshot: Snapshot, dataDir: string): Promise<string[]> {
+  const files = await readSnapshot(dataDir, snapshot);
+  if (!files) return [];
+  const { image = "" } = next.game;
+  const remedy = `Copy the build into a folder of the fleet's own, declare that with ${LOCAL_FOLDER_ANNOTATION}, and give the image a new tag`;
+  const staysInFolder = next.running && isSameFolder(sourceFolder(next.running), snapshot.source);
+  const shared = !staysInFolder && (await checkPromotion(files, { ...next, dataDir, image, remedy }));
+  return [
+    ...(shared ? [shared] : []),
+    ...(await checkRelease(files, { ...releaseOf(next, snapshot, dataDir), image })),
+  ];
+}
+
+const releaseOf = ({ game, fleet, running, keepsServers }: NextGame, next: Snapshot, dataDir: string): Release => ({
+  dataDir,
+  command: [...(game.command ?? []), ...(game.args ?? [])],
+  fleet,
+  running: running?.snapshot,
+  withoutCopy: `release once with ${LOCAL_COPY_ANNOTATION}: "false" and a new image tag`,
+  isUnchanged: keepsServers && running?.snapshot?.id === next.id,
+});

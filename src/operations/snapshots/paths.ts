@@ -24,6 +24,8 @@ export function realPath(path: string): string {
   }
 }
 
+export const isSameFolder = (a = "", b = ""): boolean => realPath(a) === realPath(b);
+
 /** An absolute path as `./NAME`, if it is in the folder or a link leads there. */
 export const inBuild = (folder: string, path: string): string | undefined =>
   inside(folder, path) ?? inside(realPath(folder), path) ?? inside(realPath(folder), realPath(resolve(path)));

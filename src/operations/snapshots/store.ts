@@ -46,15 +46,18 @@ export interface BuildFiles {
   readonly entries: readonly TreeEntry[];
 }
 
-export interface ScannedBuild extends BuildFiles {
+export interface SnapshotFiles extends BuildFiles {
   readonly snapshot: Snapshot;
+}
+
+export interface ScannedBuild extends SnapshotFiles {
   /** Stores the snapshot, unless it exists. Apply its fleet right afterwards. Rejects with `StadionError`. */
   keep(): Promise<void>;
 }
 
 /** Identifies the build in a folder by its contents, and writes nothing. Rejects with `StadionError`. */
 export async function scanBuild(source: string, options: ScanOptions): Promise<ScannedBuild> {
-  const { dataDir, manifest, signal } = options;
+  const { dataDir, signal } = options;
   const refuse = (cause: unknown): never => {
     signal?.throwIfAborted();
     const message = `cannot copy ${source} to ${snapshotsFolder(dataDir)}: ${messageOf(cause)}. The fleet is unchanged`;
@@ -62,11 +65,7 @@ export async function scanBuild(source: string, options: ScanOptions): Promise<S
   };
   const [root, data] = [realpathSync(source), realpathSync(dataDir)];
   if (root === data) refuse("it is the data folder");
-  const skipped = [data, realPath(snapshotsFolder(dataDir)), manifest];
-  const list = async (): Promise<TreeEntry[]> => {
-    const found = await listTree(root, (path) => skipped.includes(path) || SKIPPED_NAMES.includes(basename(path)));
-    return found.map((entry) => (entry.kind === "link" ? { ...entry, target: targetInCopy(root, entry) } : entry));
-  };
+  const list = (): Promise<TreeEntry[]> => listBuild(root, options);
   const entries = await list().catch(refuse);
   const outward = entries.filter(({ target = "" }) => isAbsolute(target) && statOf(target)?.isDirectory());
   const links = outward.slice(0, MAX_RECORDED_LINKS).map(({ path }) => path);
@@ -75,11 +74,19 @@ export async function scanBuild(source: string, options: ScanOptions): Promise<S
   return { root, entries, snapshot, keep };
 }
 
+/** The entries that a snapshot of the folder would have. */
+export async function listBuild(source: string, { dataDir, manifest }: ScanOptions): Promise<TreeEntry[]> {
+  const root = realpathSync(source);
+  const skipped = [realpathSync(dataDir), realPath(snapshotsFolder(dataDir)), manifest];
+  const found = await listTree(root, (path) => skipped.includes(path) || SKIPPED_NAMES.includes(basename(path)));
+  return found.map((entry) => (entry.kind === "link" ? { ...entry, target: targetInCopy(root, entry) } : entry));
+}
+
 /** Undefined if the snapshot is missing, or cannot be read. */
-export async function readSnapshot(dataDir: string, snapshot: Snapshot): Promise<BuildFiles | undefined> {
+export async function readSnapshot(dataDir: string, snapshot: Snapshot): Promise<SnapshotFiles | undefined> {
   const root = snapshotFolder(dataDir, snapshot);
   return listTree(root).then(
-    (entries) => ({ root, entries }),
+    (entries) => ({ root, entries, snapshot }),
     () => undefined,
   );
 }

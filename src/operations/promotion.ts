@@ -1,0 +1,68 @@
+/** Chooses the existing snapshot that a copied fleet gets. If its folder has no new build, that may be another folder's, which is a promotion. */
+import { FLEETS } from "#api/agones/resources.ts";
+import type { KubeObject } from "#api/meta/object.ts";
+import {
+  type ImageCommand,
+  type ImageMap,
+  LOCAL_COPY_ANNOTATION,
+  LOCAL_FOLDER_ANNOTATION,
+} from "#api/stadion/image-map.ts";
+import type { Client } from "#kube/client.ts";
+import type { Transport } from "#kube/transport/transport.ts";
+import { isKind } from "./apply-batch.ts";
+import { fileOf, folderOf, keyOf, previewGame, problemOf } from "./declared-folder.ts";
+import { type Declaration, earlierImage, mappingInUse, promotedMapping } from "./fleet-mappings.ts";
+import { type CopiedGame, copiedMapping } from "./snapshots/manifest.ts";
+import { type ScanOptions, scanBuild } from "./snapshots/store.ts";
+
+export interface TaggedBuild extends Pick<CopiedGame, "unstored" | "promotedBecause"> {
+  readonly mapping: ImageCommand;
+}
+
+interface Command extends ScanOptions {
+  readonly client: Client;
+  readonly transport: Transport;
+  readonly images: ImageMap;
+  readonly namespace: string;
+  /** The command's manifests that have not been applied. */
+  readonly pending: readonly KubeObject[];
+  readonly warned: (warning: string) => void;
+}
+
+/** `shared` is the image's mapping, if that is in use. Undefined if the fleet gets a snapshot of its own folder. */
+export async function taggedBuild(
+  declaration: Declaration,
+  shared: ImageCommand | undefined,
+  { problem, build, running }: Pick<CopiedGame, "problem" | "build" | "running">,
+  command: Command,
+): Promise<TaggedBuild | undefined> {
+  const [{ image, folder }, { client, images }] = [declaration, command];
+  const used = await mappingInUse(client, shared, declaration);
+  if (used) return { mapping: used };
+  const earlier = build && (await earlierImage(client, images, declaration, build.snapshot.id));
+  const promotedBecause = problem ?? (earlier && `the files in ${folder} are unchanged since image ${earlier}`);
+  if (!promotedBecause) return undefined;
+  const tagged = shared
+    ? { mapping: await promotedMapping(client, image, shared) }
+    : await pendingBuild(image, command);
+  if (!tagged && earlier && running?.folder && running.snapshot?.id !== build?.snapshot.id)
+    command.warned(
+      `no fleet has image ${image} to promote, so this fleet goes back to the files of image ${earlier}, in ${folder}`,
+    );
+  return tagged && { ...tagged, promotedBecause };
+}
+
+/** The new build that another fleet of this command has for the image, so that their order does not matter. */
+async function pendingBuild(image: string, command: Command): Promise<TaggedBuild | undefined> {
+  const { client, transport, images, namespace } = command;
+  for (const other of command.pending) {
+    const { [LOCAL_FOLDER_ANNOTATION]: declared, [LOCAL_COPY_ANNOTATION]: copy } = other.metadata.annotations ?? {};
+    if (!isKind(other, FLEETS) || typeof declared !== "string" || copy !== "true") continue;
+    const [folder, game] = [folderOf(other, declared), await previewGame(transport, other, namespace)];
+    if (game?.image !== image || problemOf(folder, game.command?.[0])) continue;
+    const build = await scanBuild(folder, { ...command, manifest: fileOf(other) });
+    if (!(await earlierImage(client, images, { image, fleet: keyOf(other, namespace), folder }, build.snapshot.id)))
+      return { mapping: copiedMapping(game, build.snapshot), unstored: build };
+  }
+  return undefined;
+}
