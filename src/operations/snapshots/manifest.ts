@@ -19,7 +19,7 @@ import { checkPromotion } from "./check-promotion.ts";
 import { checkRelease, type Release } from "./check-release.ts";
 import { withRecordedLinks } from "./links.ts";
 import { isSameFolder, pathProblem, variableWarnings } from "./paths.ts";
-import { readSnapshot, type ScannedBuild, type ScanOptions, scanBuild } from "./store.ts";
+import { hasSnapshot, readSnapshot, type ScannedBuild, type ScanOptions, scanBuild, snapshotsFolder } from "./store.ts";
 
 const refused = (message: string): StadionError => new StadionError("Refused", message);
 
@@ -122,6 +122,10 @@ async function checkKept(copied: CopiedGame, dataDir: string): Promise<string[]>
   const { image = "" } = copied.game;
   const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
   const files = released && (unstored ?? (await readSnapshot(dataDir, released)));
+  if (!files && released && hasSnapshot(dataDir, released))
+    throw refused(
+      `cannot read the snapshot of image ${image} in ${snapshotsFolder(dataDir)}, so its links are not known`,
+    );
   if (!files)
     throw refused(
       problem
