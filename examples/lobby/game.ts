@@ -1,6 +1,6 @@
 /**
  * A chat lobby on Agones' Node.js SDK. A player connects over TCP and sends a ticket as the first line. Every later line goes to
- * all players. docs/guides/lobbies-and-worlds.md walks through it.
+ * all players, and `/quit` leaves. docs/guides/lobbies-and-worlds.md walks through it.
  */
 import { createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -11,11 +11,14 @@ import AgonesSDK from "@google-cloud/agones-sdk";
 interface Sdk {
   connect(): Promise<void>;
   ready(): Promise<unknown>;
+  shutdown(): Promise<unknown>;
   getGameServer(): Promise<GameServer>;
   setLabel(key: string, value: string): Promise<unknown>;
   health(onError: (error: unknown) => void): void;
   watchGameServer(callback: (gameServer: GameServer) => void, onError: (error: unknown) => void): void;
-  readonly beta: Record<"listContains" | "appendListValue" | "deleteListValue", ListCall>;
+  readonly beta: Record<"listContains" | "appendListValue" | "deleteListValue", ListCall> & {
+    getListValues(list: string): Promise<string[]>;
+  };
 }
 type ListCall = (list: string, value: string) => Promise<unknown>;
 
@@ -24,12 +27,17 @@ interface GameServer {
   readonly status: { readonly state: string; readonly listsMap: readonly [string, { valuesList: string[] }][] };
 }
 
-const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1" } = process.env;
+const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1", RETURN_SECONDS = "30" } = process.env;
 const sdk = new (AgonesSDK as unknown as new () => Sdk)();
 /** The ticket of each connection, also while it is being checked. A player who returns can have two connections. */
 const tickets = new Map<Socket, string>();
+/** The players who have a seat, also while they are away. */
 const players = new Map<string, Socket>();
+/** For each player who is away, the timer that frees their seat. */
+const absences = new Map<string, NodeJS.Timeout>();
 let room = "";
+let closingTimer: NodeJS.Timeout | undefined;
+let isClosing = false;
 
 /** Confirms the ticket's seat. A second append fails until the matchmaker holds the seat again, so a ticket admits one player. */
 async function admit(ticket: string): Promise<void> {
@@ -38,19 +46,25 @@ async function admit(ticket: string): Promise<void> {
     if (tries === 25) throw new Error("the ticket has no seat");
     await sleep(200);
   }
+  if (isClosing) throw new Error("the lobby is closing");
   await sdk.beta.appendListValue("players", ticket);
 }
 
 async function serve(socket: Socket): Promise<void> {
+  let keepSeconds = Number(RETURN_SECONDS);
   try {
     for await (const line of createInterface({ input: socket })) {
       if (!tickets.has(socket)) {
         tickets.set(socket, line);
+        clearTimeout(absences.get(line));
         await admit(line);
         players.get(line)?.end();
         players.set(line, socket);
         socket.write(`Welcome to ${room}\n`);
-      } else for (const player of players.values()) player.write(`${line}\n`);
+      } else if (line === "/quit") {
+        keepSeconds = 0;
+        break;
+      } else for (const player of players.values()) if (player.writable) player.write(`${line}\n`);
     }
   } catch {
     socket.write("Refused\n");
@@ -58,13 +72,34 @@ async function serve(socket: Socket): Promise<void> {
   socket.end();
   const ticket = tickets.get(socket) ?? "";
   tickets.delete(socket);
-  // The seat is freed with the player's last connection.
-  if (![...tickets.values()].includes(ticket) && players.delete(ticket))
-    await sdk.beta.deleteListValue("players", ticket);
+  // A player who has lost their last connection stays listed for a while, so that they can return even during a drain.
+  if (players.has(ticket) && ![...tickets.values()].includes(ticket))
+    absences.set(ticket, setTimeout(freeSeat, keepSeconds * 1000, ticket));
+}
+
+async function freeSeat(ticket: string): Promise<void> {
+  players.delete(ticket);
+  absences.delete(ticket);
+  await sdk.beta.deleteListValue("players", ticket).catch(console.error);
+}
+
+/** Deletes the players first, so that nobody is sent back while the game saves. */
+async function close(): Promise<void> {
+  isClosing = true;
+  for (const socket of tickets.keys()) socket.end("The lobby is closing\n");
+  for (const ticket of await sdk.beta.getListValues("players")) await freeSeat(ticket);
+  // A world would be saved here.
+  await sdk.shutdown();
 }
 
 function onChange({ objectMeta, status }: GameServer): void {
-  room = new Map(objectMeta.annotationsMap).get("stadion.dev/exclusive-key") ?? objectMeta.name;
+  if (isClosing) return;
+  const annotations = new Map(objectMeta.annotationsMap);
+  room = annotations.get("stadion.dev/exclusive-key") ?? objectMeta.name;
+  // A drain's deadline can move, or be withdrawn. Timers hold only 24 days.
+  clearTimeout(closingTimer);
+  const leftMs = Date.parse(annotations.get("stadion.dev/drain-deadline") ?? "") - Date.now();
+  if (leftMs < 2 ** 31) closingTimer = setTimeout(() => close().catch(console.error), Math.max(0, leftMs - 5000));
   // Every player has left or never came. A world would be saved here, because Ready frees its name.
   if (status.state === "Allocated" && new Map(status.listsMap).get("players")?.valuesList.length === 0)
     sdk.ready().catch(console.error);

@@ -6,7 +6,7 @@
  *     code=NAME     only joins it
  *     region=NAME   chooses the region
  *     ticket=VALUE  replaces `size` for players who have tickets, once for each
- *     from=SERVER   with match=UID, names the lobby that they return to
+ *     from=SERVER   with match=UID, names the lobby or world that they return to
  *     lost=SERVER   avoids a server that no longer responds
  */
 import { randomUUID } from "node:crypto";
@@ -44,8 +44,9 @@ function destination({ world, code }: Query): AllocateRequest {
 
 /** Undefined if the players need another lobby. The match UID keeps them out of whatever the server hosts next. */
 async function rejoin({ from, match, lost, world, code }: Query, seats: Seats): Promise<Match | undefined> {
-  if (from === undefined || from === lost || (world ?? code) !== undefined) return undefined;
-  return stadion.joinMatch({ fleet: "lobby", name: from, matchUid: match }, seats).catch((error: unknown) => {
+  if (from === undefined || from === lost) return undefined;
+  const name = { fleet: "lobby", name: from, matchUid: match, world: world ?? code };
+  return stadion.joinMatch(name, seats).catch((error: unknown) => {
     const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
     const isOlderCluster = error instanceof InvalidRequestError && error.reason === "BAD_POLICY";
     if (isOlderCluster || refusals.some((kind) => error instanceof kind)) return undefined;

@@ -123,7 +123,8 @@ class Party {
     const { players, count } = this.#evening;
     const query = world ? { world, region: server.region } : { from: server.name, match: server.match };
     if (when === "after a drop") {
-      this.#leave();
+      for (const visit of visits) players.drop(visit);
+      this.#visits = [];
       await this.#pause(this.#pick([0, 100, 500]));
       if (await this.#enter(query)) count(`returned ${when}`);
       return;
@@ -136,7 +137,7 @@ class Party {
     // The game notices before the players arrive, while they do, or afterwards.
     for (const visit of visits) players.abandon(visit);
     const noticed = this.#pause(1500).then(() => {
-      for (const visit of visits) players.leave(visit);
+      for (const visit of visits) players.drop(visit);
     });
     if (await this.#arrive(response as Grant, world)) count(`returned ${when}`);
     await noticed;

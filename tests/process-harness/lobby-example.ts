@@ -36,9 +36,8 @@ async function enter({ address, port }: Party, ticket: string) {
   return { socket, read, greeting: await read() };
 }
 
-/** Needs the example's fleet, with its four servers Ready. */
-export async function playLobbies(cluster: LobbyCluster): Promise<void> {
-  await using resources = new AsyncDisposableStack();
+/** Starts the matchmakers. `resources` stops them and disconnects the players. */
+async function openLobbies(cluster: Pick<LobbyCluster, "env" | "servers">, resources: AsyncDisposableStack) {
   // Each matchmaker has its own connections, so their requests can reach different replicas.
   const env = { ...cluster.env, PORT: "0", HOLD_SECONDS: "15" };
   const matchmakers = [1, 2].map(() =>
@@ -58,6 +57,13 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   const serverOf = async ({ port }: Party) =>
     (await cluster.servers()).find(({ status }) => status?.ports?.[0]?.port === port)!;
   const seatsOf = async (party: Party) => (await serverOf(party)).status?.lists?.players?.values ?? [];
+  return { ask, arrive, serverOf, seatsOf };
+}
+
+/** Needs the example's fleet, with its four servers Ready. */
+export async function playLobbies(cluster: LobbyCluster): Promise<void> {
+  await using resources = new AsyncDisposableStack();
+  const { ask, arrive, serverOf, seatsOf } = await openLobbies(cluster, resources);
   const untilFreed = (party: Party) =>
     eventually(async () =>
       cluster.expectFreed
@@ -80,7 +86,7 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   const two = await ask("size=2");
   expect(await seatsOf(two), "a party that does not fit gets another lobby").toEqual(two.tickets);
   expect(await seatsOf(three)).toEqual(three.tickets);
-  const returnTo = ({ name, match }: Party) => ask(`ticket=dropped-${requests}&from=${name}&match=${match}`);
+  const returnTo = ({ name, match }: Party) => ask(`ticket=dropped-from-${name}&from=${name}&match=${match}`);
   for (const party of [two, three])
     expect(await returnTo(party), "a deleted ticket returns").toMatchObject({ name: party.name });
   expect(await ask("code=castle")).toMatchObject({ reason: "MATCH_FULL" });
@@ -98,7 +104,46 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   expect((await ask("size=3")).port, "the free seats are filled").toBe(three.port);
   expect((await seatsOf(castle)).toSorted()).toEqual(guests.flatMap(({ tickets }) => tickets).toSorted());
 
-  for (const { socket } of inCastle) socket.end();
+  for (const { socket } of inCastle) socket.end("/quit\n");
   await untilFreed(castle);
   expect((await arrive(await ask("world=castle"))).greeting).toBe("Welcome to castle");
+}
+
+/**
+ * A lobby and a world each lose a player during a drain. Needs two of the example's servers Ready. `drain` runs `stadion drain`
+ * for their nodes with a deadline, and rejects unless it finishes.
+ */
+export async function returnDuringDrain(
+  cluster: Pick<LobbyCluster, "env" | "servers">,
+  drain: () => Promise<unknown>,
+): Promise<void> {
+  await using resources = new AsyncDisposableStack();
+  const { ask, arrive, serverOf } = await openLobbies(cluster, resources);
+  const visits = await Promise.all(
+    ["size=2", "size=2&world=castle"].map(async (query) => {
+      const party = await ask(query);
+      const [dropped, present] = await Promise.all(party.tickets.map((ticket) => arrive(party, ticket)));
+      const back = (ticket: string) => ask(`${query}&ticket=${ticket}&from=${party.name}&match=${party.match}`);
+      return { party, dropped: dropped!, present: present!, back };
+    }),
+  );
+  const drained = drain();
+  drained.catch(() => {});
+  const deadlineOf = async (party: Party) =>
+    (await serverOf(party)).metadata.annotations?.["stadion.dev/drain-deadline"];
+  const play = async ({ party, dropped, present, back }: (typeof visits)[number]): Promise<void> => {
+    await eventually(async () => expect(await deadlineOf(party)).toBeDefined());
+    const deadline = await deadlineOf(party);
+    dropped.socket.destroy();
+    expect((await back(`stranger-to-${party.name}`)).name, "the drain refuses a stranger").not.toBe(party.name);
+    expect(await back(party.tickets[0]!)).toMatchObject({ name: party.name, match: party.match });
+    const returned = await arrive(party);
+    expect(returned.greeting).toBe(dropped.greeting);
+    returned.socket.write("I am back\n");
+    expect(await present.read()).toBe("I am back");
+    expect(await deadlineOf(party)).toBe(deadline);
+    expect(await present.read()).toBe("The lobby is closing");
+  };
+  await Promise.all(visits.map(play));
+  await drained;
 }

@@ -71,12 +71,18 @@ export class Players implements Disposable {
     this.#present.delete(visit);
   }
 
-  leave(visit: Visit): void {
+  /** The connection breaks, and the game keeps the seat for a while. */
+  drop(visit: Visit): void {
     this.abandon(visit);
     visit.socket.destroy();
   }
 
+  leave(visit: Visit): void {
+    this.abandon(visit);
+    visit.socket.end("/quit\n");
+  }
+
   [Symbol.dispose](): void {
-    for (const visit of this.#present) this.leave(visit);
+    for (const visit of this.#present) this.drop(visit);
   }
 }

@@ -1,11 +1,11 @@
 /** The lobby example, on Agones' Node.js SDK, with three allocator replicas and a token. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { playEvening, policyOf, SERVERS_PER_REGION } from "#tests/process-harness/lobby-evening.ts";
-import { LOBBY_EXAMPLE, playLobbies } from "#tests/process-harness/lobby-example.ts";
+import { LOBBY_EXAMPLE, playLobbies, returnDuringDrain } from "#tests/process-harness/lobby-example.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
 import { loadLobbyGame } from "../pod-cluster/lobby-game.ts";
@@ -66,6 +66,19 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster.reset();
   await cluster.kubectl("delete", "namespace", US, "--ignore-not-found", "--wait=false");
+});
+
+test("a dropped player returns during a drain, which still finishes", async () => {
+  const drain = async (flags: string) => {
+    const command = `--kubeconfig ${cluster.sandbox.path("kubeconfig")} drain node ${flags}`;
+    expect(await startCommand(command).ended).toMatchObject({ code: 0 });
+  };
+  onTestFinished(async () => {
+    await drain("--undo");
+    await untilReady(cluster, "lobby", 4);
+  });
+  const servers = () => serversOf(cluster, "lobby");
+  await returnDuringDrain({ env, servers }, () => drain("--deadline 45s --timeout 120s"));
 });
 
 test("parties and worlds stay together, and unused seats are freed", async () => {
