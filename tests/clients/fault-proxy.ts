@@ -14,6 +14,7 @@ export type Fault =
 
 interface Post {
   readonly body: Record<string, unknown>;
+  readonly bytes: number;
   readonly url: string;
   readonly timeoutMs: number;
   /** The header Stadion-Call. */
@@ -30,6 +31,13 @@ const FEATURES_AFTER_080 = ["match-join", "match-check"];
 export const refusal = (status: number, reason: string, metadata: object = {}): Fault => ({
   status,
   body: JSON.stringify({ message: reason, details: [{ domain: "stadion.dev", reason, metadata }] }),
+});
+
+/** A response with the status 200, from an allocator that has every match call. */
+export const success = (body: object): Fault => ({
+  status: 200,
+  body: JSON.stringify(body),
+  headers: { "stadion-features": "matches,match-join,match-check" },
 });
 
 export class FaultProxy {
@@ -54,9 +62,13 @@ export class FaultProxy {
   is080 = false;
   /** POST requests are held until this resolves. */
   gate: Promise<void> | undefined;
+  /** POST requests to one path are held until its promise resolves. */
+  readonly pathGates = new Map<string, Promise<void>>();
   /** Runs after the allocator has sent a response that will be `lost`. */
   beforeLoss: (() => Promise<void>) | undefined;
   readonly posts: Post[] = [];
+  /** The header User-Agent of every request, also of probes. */
+  readonly userAgents = new Set<string | undefined>();
   connections = 0;
   readonly #target: string;
   readonly #server = createServer({ keepAliveTimeout: 0 }, (...call) => void this.#serve(...call).catch(() => {}));
@@ -97,16 +109,18 @@ export class FaultProxy {
     const { method, url = "", socket } = incoming;
     let body = await text(incoming);
     if (this.#stale.has(socket)) return void socket.resetAndDestroy();
+    this.userAgents.add(incoming.headers["user-agent"]);
     let fault = url === "/matches/resolve" ? this.lookupFaults.shift() : undefined;
     // A lookup changes nothing, like a probe.
     if (method === "POST" && url !== "/matches/resolve") {
       const timeoutMs = Number(/^(\d+)m$/.exec(String(incoming.headers["grpc-timeout"]))?.[1]);
       const call = String(incoming.headers["stadion-call"] ?? "");
-      this.posts.push({ body: JSON.parse(body), url, timeoutMs, call, at: performance.now() });
+      const bytes = Buffer.byteLength(body);
+      this.posts.push({ body: JSON.parse(body), bytes, url, timeoutMs, call, at: performance.now() });
       fault = this.byPath.get(url) ?? this.faults.shift() ?? this.always;
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
       if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
-      await this.gate;
+      await (this.pathGates.get(url) ?? this.gate);
     } else if (method === "POST") await (this.lookupDelayMs ? sleep(this.lookupDelayMs) : this.lookupGate);
     if (this.isSilent) return;
     if (fault === "dropped") return void socket.destroy();

@@ -48,6 +48,8 @@ internal sealed class Transport(string url, Credentials credentials) : IDisposab
         using var request = new HttpRequestMessage(content is null ? HttpMethod.Get : HttpMethod.Post, baseUrl + exchange.Path) { Content = content };
         // A little less than the limit, so that the allocator's own error still arrives.
         request.Headers.Add("Grpc-Timeout", $"{Math.Ceiling(limitMs - Math.Min(limitMs / 10, 250))}m");
+        // Some firewalls block a request without one.
+        request.Headers.Add("User-Agent", "stadion-client");
         if (exchange.Call is not null) request.Headers.Add("Stadion-Call", exchange.Call);
         if (token is not null) request.Headers.TryAddWithoutValidation("Authorization", $"Bearer {token}");
         // A proxy may quote the request's headers, and an error about a malformed response quotes that.

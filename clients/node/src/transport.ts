@@ -72,6 +72,8 @@ export class Transport {
     });
     const headers = {
       "content-type": "application/json",
+      // Some firewalls block a request without one.
+      "user-agent": "stadion-client",
       // A little less than the limit, so that the allocator's own error still arrives.
       "grpc-timeout": `${Math.ceil(limitMs - Math.min(limitMs / 10, 250))}m`,
       ...(call && { "stadion-call": call }),

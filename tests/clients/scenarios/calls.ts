@@ -1,4 +1,4 @@
-/** What a client tells the allocator, so that its requests are counted as one call. */
+/** The headers that name a client, and that let the allocator count its requests as one call. */
 import { expect } from "vitest";
 import { arenaServer, Cluster, POLL } from "../clusters.ts";
 import type { FaultProxy } from "../fault-proxy.ts";
@@ -15,6 +15,15 @@ function parameters(...endpoints: readonly FaultProxy[]): string[] {
 }
 
 export const CALLS: Scenarios = {
+  "every request has a User-Agent, without which some firewalls block it": async (open) => {
+    const endpoint = await (await Cluster.open("a")).endpoint();
+    const client = await open({ url: endpoint.url });
+    await client.getMatch(await client.allocate({ fleet: "arena" }));
+    // Every other client of the Python driver blocks, and sends its requests with other code.
+    await (await open({ url: endpoint.url })).listMatchesPage();
+    expect([...endpoint.userAgents]).toEqual([expect.stringMatching(/\w/)]);
+  },
+
   "a request says that another cluster follows, and a retry that it follows overload": async (open) => {
     const [empty, busy] = [await (await Cluster.open(BUSY)).endpoint(), await (await Cluster.open("a")).endpoint()];
     busy.faults.push(OVERLOADED);

@@ -52,6 +52,8 @@ class Transport:
         # A little less than the limit, so that the allocator's own error still arrives.
         milliseconds = max(1, math.ceil((limit - min(limit / 10, 0.25)) * 1000))
         headers = {"Content-Type": "application/json", "Grpc-Timeout": f"{milliseconds}m"}
+        # Some firewalls block a request without one.
+        headers["User-Agent"] = "stadion-client"
         if call:
             headers["Stadion-Call"] = call
         if token:
