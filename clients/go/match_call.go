@@ -289,9 +289,8 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 	if failure != nil {
 		return nil, e.error(kind, failure.message)
 	}
-	// Without one of these fields, the response is not the allocator's.
-	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.State != "" || b.Result != "" || b.Matches != nil || b.check != nil) {
-		return &answer{b, e}, nil
+	if r.status == 200 && q.isAnswer(&r.body) {
+		return &answer{&r.body, e}, nil
 	}
 	if r.status != 200 && !e.has(feature) {
 		return nil, refusal
@@ -300,4 +299,19 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 		return nil, err
 	}
 	return nil, e.error(kind, fmt.Sprintf("unexpected response: HTTP %d", r.status))
+}
+
+// isAnswer tells the allocator's response from a gateway's own, which may also have the status 200.
+func (q question) isAnswer(b *responseBody) bool {
+	switch q.method {
+	case "get", "resolve":
+		return b.State != ""
+	case "list":
+		return b.Matches != nil
+	case "end":
+		return b.Result == Ended || b.Result == AlreadyEnded || b.Result == NotFound
+	case "check":
+		return b.check != nil
+	}
+	return b.GameServerName != ""
 }

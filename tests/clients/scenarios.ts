@@ -12,7 +12,7 @@ import { ENDS, SLOW_ENDS } from "./scenarios/ends.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { JOINS, SLOW_JOINS } from "./scenarios/joins.ts";
 import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
-import { MATCH_CALLS } from "./scenarios/match-calls.ts";
+import { MATCH_CALLS, SLOW_MATCH_CALLS } from "./scenarios/match-calls.ts";
 import { MATCHES } from "./scenarios/matches.ts";
 import { OUTAGES } from "./scenarios/outages.ts";
 import { PAGES } from "./scenarios/pages.ts";
@@ -60,6 +60,7 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     });
   for (const [name, scenario] of Object.entries({
     ...SLOW_REQUESTS,
+    ...SLOW_MATCH_CALLS,
     ...SLOW_JOINS,
     ...SLOW_ENDS,
     ...SLOW_LOADS,

@@ -51,16 +51,16 @@ const PRECEDENCE = [
   ServerEndedError,
   InvalidRequestError,
 ];
-/** Without this field, a response with the status 200 is not the allocator's. */
-const PROOF = {
-  get: "state",
-  list: "matches",
-  confirm: "gameServerName",
-  end: "result",
-  resolve: "state",
-  join: "gameServerName",
-  check: "ended",
-} as const;
+/** Tells the allocator's response from a gateway's own, which may also have the status 200. */
+const IS_ANSWER: Record<Question["method"], (body: Body) => unknown> = {
+  get: ({ state }) => state,
+  list: ({ matches }) => matches,
+  confirm: ({ gameServerName }) => gameServerName,
+  end: ({ result }) => result === "Ended" || result === "AlreadyEnded" || result === "NotFound",
+  resolve: ({ state }) => state,
+  join: ({ gameServerName }) => gameServerName,
+  check: ({ ended }) => ended,
+};
 /** The feature that a call needs beyond `matches`, and what an allocator without it cannot do. */
 const NEEDS: Partial<Record<Question["method"], readonly [feature: string, effect: string]>> = {
   join: ["match-join", "cannot join matches"],
@@ -301,8 +301,8 @@ export async function ask(
     signal?.throwIfAborted();
     return new failure(outcome.message, details);
   }
-  if (outcome.status === 200)
-    return outcome.body?.[PROOF[method]] ? outcome.body : new failure("unexpected response: HTTP 200", details);
+  if (outcome.status === 200 && outcome.body && IS_ANSWER[method](outcome.body)) return outcome.body;
+  if (outcome.status === 200) return new failure("unexpected response: HTTP 200", details);
   if (lacksService()) return refusal();
   const error = toError(outcome, endpoint.url);
   return error instanceof OutcomeUnknownError && failure === UnavailableError

@@ -4,6 +4,8 @@ import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { arenaServer, Cluster, POLL } from "../clusters.ts";
+import type { Client } from "../driver.ts";
+import { success } from "../fault-proxy.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const match = { fleet: "arena", matchId: "m" };
@@ -209,5 +211,31 @@ export const MATCH_CALLS: Scenarios = {
         error: { kind: "Unavailable", message: expect.stringContaining("asia") },
       });
     await expect(client.getMatch({ ...match, region: "eu" })).rejects.toMatchObject(NOT_FOUND);
+  },
+};
+
+export const SLOW_MATCH_CALLS: Scenarios = {
+  async "a gateway's own HTTP 200 is not taken for the result of a match call"(open) {
+    const cluster = await Cluster.open("a");
+    const result = await (await open({ url: await cluster.serve() })).allocate(match);
+    const name = { name: result.name, matchUid: result.matchUid };
+    const party = { players: ["ana"] };
+    // Each body has a field that another call's response has.
+    const cases: [body: object, call: (client: Client) => Promise<unknown>, kind: string][] = [
+      [{ result: "ok" }, (client) => client.joinMatch(name, party, BRIEFLY), "OutcomeUnknown"],
+      [{ state: "Running" }, (client) => client.joinMatch(name, party, BRIEFLY), "OutcomeUnknown"],
+      [{ result: "ok" }, (client) => client.confirm(name, BRIEFLY), "OutcomeUnknown"],
+      [{ result: "ok" }, (client) => client.endMatch(name, BRIEFLY), "OutcomeUnknown"],
+      [{ matches: [] }, (client) => client.endMatch(name, BRIEFLY), "OutcomeUnknown"],
+      [{ result: "ok" }, (client) => client.getMatch(name, BRIEFLY), "Unavailable"],
+      [{ result: "ok" }, (client) => client.listMatchesPage(BRIEFLY), "Unavailable"],
+    ];
+    for (const [body, call, kind] of cases) {
+      const gateway = await cluster.endpoint();
+      const client = await open({ url: gateway.url });
+      await client.getMatch(name);
+      gateway.always = success(body);
+      expect.soft(await call(client).catch((error) => error), `${call}`).toMatchObject({ kind });
+    }
   },
 };

@@ -37,7 +37,6 @@ PROOF = {
     "get": "state",
     "list": "matches",
     "confirm": "gameServerName",
-    "end": "result",
     "resolve": "state",
     "join": "gameServerName",
     "check": "ended",
@@ -81,6 +80,13 @@ def _is_found(body: Body) -> bool:
     """Whether it stands without the unreachable clusters. After a crash, the match may go on in one of them."""
     is_over = body.get("result") == "AlreadyEnded" and body.get("endReason") in ("MatchEnded", "Completed")
     return _rank(body) == RUNNING or is_over
+
+
+def _is_answer(method: str, body: Body) -> bool:
+    """Tells the allocator's response from a gateway's own, which may also have the status 200."""
+    if method == "end":
+        return body.get("result") in ("Ended", "AlreadyEnded", "NotFound")
+    return body.get(PROOF[method]) not in (None, "")
 
 
 def is_unreachable(outcome: object) -> bool:
@@ -277,11 +283,7 @@ async def ask(
                 return (kind if is_repeat or failure.was_connected else UnavailableError)(str(failure), endpoint.url)
     unexpected = kind(f"unexpected response: HTTP {response.status}", endpoint.url)
     if response.status == 200:
-        return (
-            response.body
-            if response.body and response.body.get(PROOF[question.method]) not in (None, "")
-            else unexpected
-        )
+        return response.body if response.body and _is_answer(question.method, response.body) else unexpected
     if feature not in endpoint.features:
         return refusal
     error = response.to_error(endpoint.url)
