@@ -38,7 +38,7 @@ internal sealed class EndWatch(
         while (!IsStopped)
         {
             var roundEnd = Clock.NowMs + RoundMs;
-            StartRound(await ReadGroupsAsync().ConfigureAwait(false));
+            foreach (var end in StartRound(await ReadGroupsAsync().ConfigureAwait(false)).TakeWhile(_ => !IsStopped)) yield return end;
             do
             {
                 for (var left = news.Reader.Count; left > 0 && !IsStopped && news.Reader.TryRead(out var next); left--)
@@ -85,15 +85,16 @@ internal sealed class EndWatch(
         }
     }
 
-    private void StartRound(Dictionary<Place, MatchGroup> next)
+    /// <summary>Returns the ends that repeat. They come before the news, because a late response may have brought another end.</summary>
+    private List<MatchInfo> StartRound(Dictionary<Place, MatchGroup> next)
     {
-        if (IsStopped) return;
+        if (IsStopped) return [];
         var known = ends;
         (groups, ends) = (next, []);
-        foreach (var (key, end) in known) news.Writer.TryWrite(() => EndsOf(key.Place, key.MatchUid, end));
         foreach (var (place, group) in groups)
             if (group.Results.Keys.Where(each => !known.ContainsKey((place, each))).ToList() is [_, ..] unknown) StartCheck(group, unknown);
         ThrowIfRefused();
+        return [.. known.SelectMany(each => EndsOf(each.Key.Place, each.Key.MatchUid, each.Value))];
     }
 
     /// <summary>A refusal for one namespace may only mean that a result is wrong, so the client's own must be refused too.</summary>

@@ -149,13 +149,16 @@ export class EndWatch {
     if (!this.#goesOn()) return;
     const known = this.#ends;
     this.#ends = new Map();
+    const repeats: News[] = [];
     for (const group of this.#groups.values()) {
       const { key, matches } = group;
       const ends = known.get(key);
-      for (const [matchUid, end] of ends ?? []) this.#news.push({ key, matchUid, end });
+      for (const [matchUid, end] of ends ?? []) repeats.push({ key, matchUid, end });
       const unknown = [...matches.keys()].filter((each) => !ends?.has(each));
       if (unknown.length > 0) this.#start(this.#checking, key, () => this.#check(group, unknown));
     }
+    // A match's first end in a round wins, and a late response may have brought another.
+    this.#news = [...repeats, ...this.#news];
     this.#throwIfRefused();
   }
 

@@ -1,4 +1,5 @@
 /** The loop that tells a backend of its matches' ends, and never early. */
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -6,7 +7,7 @@ import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Cluster, POLL } from "../clusters.ts";
 import type { Loop } from "../driver.ts";
-import { refusal } from "../fault-proxy.ts";
+import { type FaultProxy, refusal, success } from "../fault-proxy.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const match = { fleet: "arena", matchId: "m" };
@@ -24,6 +25,8 @@ const reports = (loop: Loop, error: object, about: object = {}) =>
   expect
     .poll(() => loop.problems, POLL)
     .toContainEqual({ error: expect.objectContaining(error), about: expect.objectContaining(about) });
+
+const postsTo = ({ posts }: FaultProxy, method: string) => posts.filter(({ url }) => url === `/matches/${method}`);
 
 async function afterRounds(loop: Loop, count: number): Promise<string[]> {
   await expect.poll(() => loop.rounds, POLL).toBeGreaterThanOrEqual(loop.rounds + count);
@@ -183,6 +186,34 @@ export const SLOW_ENDS: Scenarios = {
     endpoint.byPath.clear();
     await hears(loop, "forgotten Unknown");
     expect(lookups().filter(({ body }) => body.matchId || body.fleet || body.world)).toEqual([]);
+  },
+
+  async "an end keeps its outcome when an earlier lookup responds between two rounds"(open) {
+    const endpoint = await (await Cluster.open()).endpoint();
+    const lookup = Promise.withResolvers<void>();
+    endpoint.pathGates.set("/matches/get", lookup.promise);
+    // The consumer is still busy with the first end when its round is over.
+    const loop = (await open({ url: endpoint.url })).endedMatches([FORGOTTEN], 700);
+    await expect.poll(() => postsTo(endpoint, "get"), POLL).not.toEqual([]);
+    const end = { state: "Ended", outcome: "Failed", matchUid: FORGOTTEN.matchUid };
+    endpoint.byPath.set("/matches/check", success({ ended: [end] }));
+    await hears(loop, "forgotten Failed");
+    lookup.resolve();
+    await expect.poll(() => loop.ends.length, POLL).toBeGreaterThan(2);
+    expect(outcomes(loop)).toEqual(["forgotten Failed"]);
+  },
+
+  async "a check fits the body size that a proxy must accept"(open) {
+    const endpoint = await (await Cluster.open()).endpoint();
+    endpoint.byPath.set("/matches/check", success({ ended: [] }));
+    // A server's longest name, and a match UID with the largest resource version.
+    const results = Array.from({ length: 501 }, (_, at) => ({
+      name: String(at).padStart(63, "n"),
+      matchUid: `${randomUUID()}/${2n ** 63n - 1n}`,
+    }));
+    (await open({ url: endpoint.url })).endedMatches(results);
+    await expect.poll(() => endpoint.posts.length, POLL).toBeGreaterThan(3);
+    expect(Math.max(...endpoint.posts.map(({ bytes }) => bytes))).toBeLessThanOrEqual(64 * 1024);
   },
 
   async "each bad entry is reported by name, and hides no other end"(open) {

@@ -152,7 +152,8 @@ class EndWatch:
         if not self._goes_on():
             return
         known, self._groups, self._ends = self._ends, groups, {}
-        self._news.extend(partial(self._ends_of, *key, end) for key, end in known.items())
+        # A match's first end in a round wins, and a late response may have brought another.
+        self._news.extendleft([partial(self._ends_of, *key, end) for key, end in reversed(known.items())])
         for place, group in groups.items():
             if unknown := [each for each in group.results if (place, each) not in known]:
                 self._check(group, unknown)
