@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 
 /** The parts of Vitest's JSON report that are used here. */
 interface Report {
@@ -62,7 +63,7 @@ export function reportTotals({ passed, failed }: Totals): boolean {
   return failed === 0 && passed > 0;
 }
 
-/** Lists any failed tests under `Failures:`. */
+/** Lists any failed tests and uncaught errors under `Failures:`. */
 export function runVitest(
   args: readonly string[],
   earlier: Totals = { passed: 0, failed: 0 },
@@ -70,6 +71,7 @@ export function runVitest(
 ): Totals {
   const folder = mkdtempSync(join(tmpdir(), "stadion-test-"));
   const report = join(folder, "report.json");
+  const uncaught = join(folder, "uncaught.json");
   const { status } = spawnSync(
     process.execPath,
     [
@@ -79,6 +81,8 @@ export function runVitest(
       "--reporter=./tools/tests/progress.ts",
       "--reporter=json",
       `--outputFile.json=${report}`,
+      `--reporter=${fileURLToPath(import.meta.resolve("./uncaught-errors.ts"))}`,
+      `--outputFile.uncaught=${uncaught}`,
       ...(process.env.STADION_SMOKE ? ["--tagsFilter=!full"] : []),
       ...args,
     ],
@@ -89,10 +93,10 @@ export function runVitest(
   let failed = 0;
   try {
     const results = JSON.parse(readFileSync(report, "utf8")) as Report;
-    const failureLines = failures(results);
+    const failureLines = [...failures(results), ...(JSON.parse(readFileSync(uncaught, "utf8")) as string[])];
     if (failureLines.length > 0) console.log(`Failures:\n${failureLines.join("\n\n")}`);
     passed = results.numPassedTests;
-    // A run can also fail outside any test, for example on an unhandled rejection.
+    // A run can also fail without either, for example if no file matches the filter.
     failed = failureLines.length === 0 && status !== 0 ? 1 : failureLines.length;
     reportSkipped(results, args);
   } catch {
