@@ -53,6 +53,12 @@ const sharer = (name: string, hasId: boolean, at: number) => [
   { type: "requested", match: name, kind: "backfill", hasId, at },
   stored("allocator", "Allocated", at + 0.1, { request: name }),
 ];
+/** The running match has been given the server of an earlier request. */
+const hostedByOther = (hasId = true, request?: object) => [
+  { type: "requested", match: "other", kind: "private", hasId, at: 0 },
+  stored("allocator", "Allocated", 0.5, { request: "other", seats: [] }),
+  ...running({ kind: "backfill", ...request }),
+];
 const otherReport = { ...report, match: "other" };
 const north = { kind: "world", world: "north" };
 const claim = { claimMs: 15_000 };
@@ -216,28 +222,22 @@ const EXAMPLES: Record<keyof typeof JOIN_RULES, { readonly wrong: Histories; rea
       "an ended match as full": [running(), timeout(5), wish(), full],
       "a working match as unavailable": [running(), wish(), unavailable],
       "a running match as ended": [running(), wish(), ended],
-      "a shared server that nobody has reported": [running(), sharer("other", true, 3), wish(), ended],
-      "a report by a party without an ID": [running(), sharer("other", false, 3), otherReport, wish(), ended],
-      "a report by only one of two rooms": [
-        [running(), sharer("other", true, 3), sharer("third", true, 4)],
-        [otherReport, wish(), ended],
-      ],
+      "a shared server that nobody has reported": [hostedByOther(), wish(), ended],
+      "a report by a party without an ID": [hostedByOther(false), otherReport, wish(), ended],
+      "a report by only one of two rooms": [hostedByOther(), sharer("third", true, 4), otherReport, wish(), ended],
+      "a report by an ID that came later": [running(), sharer("other", true, 3), otherReport, wish(), ended],
       "another room's report, for a match with an ID": [
-        [running({ hasId: true }), sharer("other", true, 3)],
-        [otherReport, wish(), ended],
+        hostedByOther(true, { hasId: true }),
+        otherReport,
+        wish(),
+        ended,
       ],
     },
     right: {
       "one free seat for two": [running({}, { seats: [...hosts, "1", "2", "3"] }), wish(), full],
       "a match that is still loading": [running(load), wish(), unavailable],
       "a server that was replaced": [running(), report, wish(), ended],
-      "a party without an ID whose server's only ID has moved": [
-        running(),
-        sharer("other", true, 3),
-        otherReport,
-        wish(),
-        ended,
-      ],
+      "a party without an ID whose server's only ID has moved": [hostedByOther(), otherReport, wish(), ended],
     },
   },
 };

@@ -72,16 +72,18 @@ const wasReported = ({ match }: Pick<Called, "match">, server: string, until: nu
     ({ replaces, since }) => since <= until && replaces?.includes(server),
   );
 
-/** A party without an ID is part of the matches that have one on its server. Whether all of those have reported it as lost. */
+/**
+ * A party without an ID that comes after one with an ID is part of that match. Whether the caller is such a party,
+ * and every ID on its server has reported the server as lost.
+ */
 function hasLostItsHosts({ match: caller, since, at }: Called, match: HostedMatch, facts: Facts): boolean {
   const [first, ...rest] = match.versions;
-  const hosts = facts
-    .partiesOf({ ...match, versions: [first, ...rest.filter((version) => version.at <= since)] })
-    .filter((party) => facts.request(party)?.hasId);
+  const parties = facts.partiesOf({ ...match, versions: [first, ...rest.filter((version) => version.at <= since)] });
+  const hasId = (party: string) => facts.request(party)?.hasId;
   return (
-    !facts.request(caller)?.hasId &&
-    hosts.length > 0 &&
-    hosts.every((host) => wasReported({ match: host }, match.server, at, facts))
+    !hasId(caller) &&
+    parties.some((party, index) => index < parties.indexOf(caller) && hasId(party)) &&
+    parties.filter(hasId).every((host) => wasReported({ match: host }, match.server, at, facts))
   );
 }
 
