@@ -7,6 +7,7 @@ import { MAX_CONNECTIONS } from "#net/grpc/listener.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { createLogger, silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { createSdkServers, type SdkServersOptions } from "./shared-server.ts";
 import { FakeGameServerApi, gameServer } from "./testing/fake-gameserver-api.ts";
 import { connect, ENVIRONMENT, pod, serve } from "./testing/shared-server-fixture.ts";
@@ -27,6 +28,7 @@ const serversAt = (ports: Pick<SdkServersOptions, "portRange" | "random">) => {
 const first = { pod, environment: ENVIRONMENT, args: [], saved: undefined, allSaved: () => [], save: async () => {} };
 
 const noError = (error: unknown) => expect.unreachable(String(error));
+const watchOf = (sdk: unknown) => (sdk as { streams: [NodeJS.ReadableStream & { cancel(): void }] }).streams[0];
 
 describe("the published Node client", () => {
   it("changes states, sets metadata and reserves", async () => {
@@ -52,9 +54,8 @@ describe("the published Node client", () => {
     const sdk = await connect(server);
     api.write({ status: { state: "Ready", address: "127.0.0.1", ports: [{ name: "default", port: 7777 }] } });
     const seen: string[] = [];
-    sdk.watchGameServer((gameServer) => {
-      seen.push(gameServer.status?.state ?? "");
-    }, noError);
+    const failed = Promise.withResolvers<unknown>();
+    sdk.watchGameServer((gameServer) => seen.push(gameServer.status?.state ?? ""), failed.resolve);
     const read = await sdk.getGameServer();
     expect(read).toMatchObject({
       objectMeta: { name: "simple", uid: "uid-1" },
@@ -64,6 +65,9 @@ describe("the published Node client", () => {
     await expect.poll(() => seen).toEqual(["Ready"]);
     await sdk.allocate();
     await expect.poll(() => seen).toEqual(["Ready", "Allocated"]);
+    // The client's close() would leave the call open.
+    watchOf(sdk).cancel();
+    expect(await failed.promise).toMatchObject({ details: "Cancelled on client" });
   });
 
   it("gets an immediate error for an invalid label or a disabled feature", async () => {
@@ -316,6 +320,7 @@ describe("an SDK server", () => {
   });
 
   it("writes acknowledged changes and ends open watches when it stops", async () => {
+    countOnlyRunningTime();
     const { server, url, post, state } = await serve({ environment: { REQUESTS_RATE_LIMIT: "1h" } });
     await post("/ready");
     await expect.poll(state).toBe("RequestReady");
@@ -327,14 +332,13 @@ describe("an SDK server", () => {
   });
 
   it("ends a watch without an error when it stops, because clients without an error handler would crash", async () => {
-    const { server } = await serve();
+    const { server } = await serve({ clock: new FakeClock() });
     const sdk = await connect(server);
     const watched = Promise.withResolvers<unknown>();
     const errors: unknown[] = [];
     sdk.watchGameServer(watched.resolve, (error) => errors.push(error));
     await watched.promise;
-    const { streams } = sdk as unknown as { streams: NodeJS.ReadableStream[] };
-    const ended = new Promise((resolve) => streams[0]?.once("end", () => resolve("ended")));
+    const ended = new Promise((resolve) => watchOf(sdk).once("end", () => resolve("ended")));
     await server.stop();
     expect(await ended).toBe("ended");
     expect(errors).toEqual([]);

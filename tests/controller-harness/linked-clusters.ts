@@ -1,4 +1,4 @@
-/** Three clusters in one process, whose allocators reach each other over gRPC with mutual TLS. Time is real. */
+/** Three clusters in one process, whose allocators reach each other over gRPC with mutual TLS. Their clock ignores stalls. */
 import { expect } from "vitest";
 import type { ServeMatches } from "#allocation/matches/service.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
@@ -7,6 +7,7 @@ import { parseClientPermissions } from "#api/allocation/permissions.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
+import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, identity, MUTUAL_TLS } from "#tests/process-harness/guarded-service.ts";
@@ -37,8 +38,9 @@ async function openCluster(region: string, options: Partial<AllocatorServiceOpti
   };
 }
 
-/** Calls go to `eu`, whose policies lead to all three over the network. `options` are those of `asia`. */
+/** Calls go to `eu`, whose policies lead to all three over the network. `options` are those of `asia`. Call it first. */
 export async function openLinkedClusters(options: Partial<AllocatorServiceOptions> = {}) {
+  countOnlyRunningTime();
   const [eu, us, asia] = [await openCluster("eu", {}), await openCluster("us", {}), await openCluster("asia", options)];
   const data = {
     "tls.crt": btoa(identity.certificate),

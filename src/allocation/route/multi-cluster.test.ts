@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -13,6 +13,7 @@ import { selectorMatcher } from "#rules/allocation/selectors.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
+import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { type CallOptions, callFor, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
@@ -34,6 +35,8 @@ import { withPort } from "./remote-endpoint.ts";
 const authority = await createAuthority({ commonName: "clusters", clock: systemClock });
 const identity = await authority.issue({ commonName: "cluster", addresses: ["127.0.0.1"] });
 const stranger = await createAuthority({ commonName: "stranger", clock: systemClock });
+
+beforeEach(countOnlyRunningTime);
 
 type Target = Partial<ConnectionInfo>;
 const LOCAL: Target = {};

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { createToken } from "#operations/tokens.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
+import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 
 const completion = (shell: string, line: string) => ["completion", shell, "--", ...line.split(" ")];
 
@@ -30,6 +31,7 @@ test("zsh completions include descriptions, and fish completes --flag=value as o
 });
 
 test("names come from the cluster and namespace that the line selects", async () => {
+  countOnlyRunningTime();
   const { client, dataDir, server } = await openCommandLine();
   for (const name of ["arena", "lobby"])
     await server.make("/apis/agones.dev/v1/namespaces/default/fleets", fleetManifest(name, 0));

@@ -38,7 +38,9 @@ export async function clusterNames(
   session: Session,
   { kind, withEnded, options }: NameQuery,
 ): Promise<readonly string[]> {
-  const signal = AbortSignal.any([session.interrupted, AbortSignal.timeout(TIMEOUT_MS)]);
+  const late = new AbortController();
+  const cancel = systemClock.after(TIMEOUT_MS, () => late.abort());
+  const signal = AbortSignal.any([session.interrupted, late.signal]);
   // The shell has not expanded the words yet.
   const path = (word: string | undefined): string | undefined => word?.replace(/^~(?=\/)/, homedir);
   const flags = { kubeconfig: path(options.kubeconfig), context: options.context };
@@ -58,6 +60,8 @@ export async function clusterNames(
     return [...new Set((await Promise.all(lists).finally(connection.close)).flat())];
   } catch {
     return kind === undefined ? USUAL_KINDS : [];
+  } finally {
+    cancel();
   }
 }
 

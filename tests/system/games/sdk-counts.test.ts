@@ -172,20 +172,27 @@ it("counter and list changes made while the control plane is down are applied on
 });
 
 it("seats keep a party whole, and only the unconfirmed ones expire, also after a crash of the SDK server", async () => {
-  await cluster.stadion("apply -f -", { input: fleet("seated", { lists: { players: { capacity: 3 } } }) });
+  await cluster.stadion("apply -f -", { input: fleet("seated", { lists: { players: { capacity: 4 } } }) });
   const name = (await cluster.servers("seated", 1))[0]?.metadata.name;
+  const describe = () => cluster.stadion(`describe gs ${name}`);
   const sdk = await sdkOf(name);
-  await cluster.stadion("allocate seated --seat ana --seat ben --hold 4s");
-  expect(await cluster.tryStadion("allocate seated --backfill --seat cy --seat di")).toMatchObject({ code: 4 });
-  await cluster.stadion("allocate seated --backfill --seat cy --hold 1h");
+  await cluster.stadion("allocate seated --seat ana --seat ben --seat cy --hold 1h");
+  expect(await cluster.tryStadion("allocate seated --backfill --seat di --seat ed")).toMatchObject({ code: 4 });
+  await cluster.stadion("allocate seated --backfill --seat di --hold 1h");
   await sdk.beta.appendListValue("players", "ana");
   await expect(sdk.beta.appendListValue("players", "ana")).rejects.toThrow("out of range");
+  await sdk.beta.deleteListValue("players", "di");
+  await eventually(async () => expect(await describe()).toMatch(/Seats:\n.*\n +players +1 +2 +1 +ben, cy\n/));
+
+  // The SDK server's clock is real, so no step may need this hold to last. It covers a confirmed seat too, which must outlive it.
+  await cluster.stadion("allocate seated --backfill --seat ana --seat ed --hold 2s");
+  await sdk.beta.appendListValue("players", "ben");
   sdk.close();
   process.kill(cluster.part("node-agent").pid, "SIGKILL");
   await eventually(async () => {
-    const description = await cluster.stadion(`describe gs ${name}`);
-    expect(description).toMatch(/Seats:\n.*\n +players +1 +1 +1 +cy\n +Expired: 1\n/);
+    const description = await describe();
+    expect(description).toMatch(/Seats:\n.*\n +players +2 +1 +1 +cy\n +Expired: 1\n/);
     expect(description).not.toContain("SeatsKept");
   });
-  expect((await cluster.server(name ?? "", "Allocated")).status?.lists?.players?.values).toEqual(["ana", "cy"]);
+  expect((await cluster.server(name ?? "", "Allocated")).status?.lists?.players?.values).toEqual(["ana", "ben", "cy"]);
 });
