@@ -1,5 +1,5 @@
 /** Small bugs that the tests must notice. Each replaces one piece of text in a source file. */
-import type { Feature } from "../fault-simulation/explore/features.ts";
+import { type Feature, featuresOf } from "../fault-simulation/explore/features.ts";
 
 export interface PlantedBug {
   readonly effect: string;
@@ -15,6 +15,10 @@ export interface PlantedBug {
   /** For a bug that the simulation cannot show: the test file that must fail instead. */
   readonly test?: string;
 }
+
+/** The features of a run that searches for the bug. Its callers use match IDs, because stored results would avoid several bugs. */
+export const featuresFor = (bug: PlantedBug, seed: number): readonly Feature[] =>
+  bug.features ?? featuresOf(seed).filter((feature) => feature !== "stored-results");
 
 /** Returns the source with the bug. Throws unless the text to replace occurs exactly once. */
 export function plant({ file, from, to }: PlantedBug, source: string): string {

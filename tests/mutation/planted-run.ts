@@ -2,13 +2,14 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { explore } from "../fault-simulation/explore/explore.ts";
-import { PLANTED_BUGS, type PlantedBug } from "./planted-bugs.ts";
+import type { Feature } from "../fault-simulation/explore/features.ts";
+import { featuresFor, PLANTED_BUGS, type PlantedBug } from "./planted-bugs.ts";
 import type { Detection } from "./planted-search.ts";
 
 const controls = new Map<string, Promise<boolean>>();
 
 /** A seed that also fails without the bug proves nothing. */
-const passesWithoutBug = (seed: number, features: PlantedBug["features"]): Promise<boolean> =>
+const passesWithoutBug = (seed: number, features: readonly Feature[]): Promise<boolean> =>
   controls.getOrInsertComputed(`${seed} ${features}`, async () =>
     (await explore(seed, features)).failures.every(({ known }) => known),
   );
@@ -21,7 +22,7 @@ async function search(name: string): Promise<{ readonly isFound: boolean; readon
   const { by, seed } = detections[0] ?? {};
   if (!by) return { isFound: false, detail: code === 0 ? `${PLANTED_BUGS[name]?.effect}` : "the search crashed" };
   if (seed === undefined) return { isFound: true, detail: `the test "${by}" fails` };
-  const isFound = await passesWithoutBug(seed, PLANTED_BUGS[name]?.features);
+  const isFound = await passesWithoutBug(seed, featuresFor(PLANTED_BUGS[name] as PlantedBug, seed));
   return { isFound, detail: `seed ${seed} ${isFound ? `breaks "${by}"` : "also fails without the bug"}` };
 }
 

@@ -1,7 +1,7 @@
 /** A child process that loads the product with one planted bug, and sends the first failure to its parent. It changes no file. */
 import { registerHooks } from "node:module";
 import { featuresOf } from "../fault-simulation/explore/features.ts";
-import { PLANTED_BUGS, type PlantedBug, plant } from "./planted-bugs.ts";
+import { featuresFor, PLANTED_BUGS, type PlantedBug, plant } from "./planted-bugs.ts";
 
 export interface Detection {
   /** The rule or the test that failed. */
@@ -21,7 +21,7 @@ async function searchSeeds(bug: PlantedBug): Promise<Detection | undefined> {
   const { explore } = await import("../fault-simulation/explore/explore.ts");
   const missing = (seed: number): number => new Set(bug.likelyWith).difference(new Set(featuresOf(seed))).size;
   for (const seed of SEEDS.toSorted((a, b) => missing(a) - missing(b))) {
-    const failure = (await explore(seed, bug.features)).failures.find(
+    const failure = (await explore(seed, featuresFor(bug, seed))).failures.find(
       ({ known, rule }) => !known && bug.breaks?.includes(rule),
     );
     if (failure) return { by: failure.rule, seed };

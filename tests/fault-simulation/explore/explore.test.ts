@@ -57,6 +57,15 @@ test("guests join their own matches, and a backend hears how each has ended", { 
   expect(outcomes).toEqual(expect.arrayContaining(["Completed", "Failed", "Cancelled"]));
 });
 
+test("backends that store their results never ask by a match's ID alone", { tags: "slow" }, async () => {
+  const history = await run(1, [...MATCH_CALLS, "repeats", "stored-results", "joins", "reuse", "crashes"]);
+  const calls = select(history, "called");
+  expect(new Set(calls.map(({ call }) => call))).toEqual(
+    new Set(["allocate", "replace", "get", "list", "join", "confirm", "end"]),
+  );
+  expect(calls.filter(({ call, server }) => ["join", "confirm", "end"].includes(call) && !server)).toEqual([]);
+});
+
 test("a repeat stays with a cluster that lacks its API server", { tags: "slow" }, async () => {
   const history = await run(21, ["keys", "regions", "repeats", "slow-load", "api-outages"]);
   expect(select(history, "called", { call: "repeat" }).some(({ error }) => error)).toBe(true);
@@ -78,7 +87,9 @@ test("a seed determines the whole history", { tags: ["slow", "full"] }, async ()
 test("seeds reach every allowed pair of features, and only allowed pairs count as missing", () => {
   const missing = missingPairs([["reuse", "launch"]]);
   expect(missing).toContainEqual(["reuse", "canary"]);
+  expect(missing).toContainEqual(["reuse", "stored-results"]);
   expect(missing).not.toContainEqual(["reuse", "launch"]);
+  expect(missing).not.toContainEqual(["double-reports", "stored-results"]);
   expect(missing).not.toContainEqual(["liveness-probe", "writes-file"]);
   expect(missingPairs(Array.from({ length: 3000 }, (_, seed) => featuresOf(seed)))).toEqual([]);
 });

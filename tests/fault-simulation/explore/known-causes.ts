@@ -53,6 +53,9 @@ export function wasKilledBeforeFirstSave({ entry, ofServer, facts }: Evidence): 
 export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
   select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
 
+export const meetsApiOutage = (call: EntryOf<"called">, region: string | undefined, facts: Facts): boolean =>
+  apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
+
 export const LONGEST_ELECTION_MS = 20_000;
 
 /** The API outages that can have cost a leader its lease, and after which there may be no new leader yet at `time`. */
@@ -123,8 +126,7 @@ export function callsThatTook(
 /** Whether a repeat took the entry's server while the API server in `home` was down, for a match with a generation above zero. */
 export function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
   const { ofMatch, facts } = evidence;
-  const isDown = (region: string | undefined, call: EntryOf<"called">): boolean =>
-    apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
+  const isDown = (region: string | undefined, call: EntryOf<"called">): boolean => meetsApiOutage(call, region, facts);
   const [first] = select(ofMatch, "called", { server: select(ofMatch, "joined").at(-1)?.server });
   if (!first || !callsThatTook(evidence, home).some((each) => each.call === "repeat" && isDown(home, each)))
     return false;
@@ -132,6 +134,47 @@ export function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | und
   if (first.call === "replace") return isDown(home, entry);
   const preferred = first.backend.slice(0, 2);
   return first.call === "allocate" && !first.via && preferred !== home && isDown(preferred, first);
+}
+
+/** Whether an allocator's watch was held back from before the match got its players' server until this call. */
+export function mayLackMatch({ match, since }: EntryOf<"called">, { ofMatch, facts }: Evidence): boolean {
+  const server = select(between(ofMatch, 0, since), "joined").at(-1)?.server;
+  const taken = select(facts.ofServer(server, since), "became", { state: "Allocated", match }).at(-1);
+  if (!taken) return false;
+  return facts
+    .faults(["allocator"], { server }, since, since)
+    .some(({ fault, at, until = at }) => ["stalls", "relists"].includes(fault) && at <= taken.at && since < until);
+}
+
+export const isCutOff = ({ since, at }: EntryOf<"called">, region: string | undefined, facts: Facts): boolean =>
+  facts.isImpaired(["network"], { region }, since, at);
+
+/** Whether `endMatch` by ID has ended a second server, which a repeat took while `home` was silent. */
+export function hasEndedSpare(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
+  const { facts } = evidence;
+  if (entry.call !== "end" || entry.server || entry.result !== "Ended") return false;
+  return select(between(facts.history, entry.since, entry.at), "stored", { by: "allocator" }).some(
+    ({ server, state, at }) =>
+      state !== "Allocated" &&
+      facts.stateAt(server, at - 1)?.match === entry.match &&
+      callsThatTook({ ...evidence, entry: { ...entry, server }, ofServer: facts.ofServer(server, at) }, home).some(
+        (each) => each.call === "repeat" && isCutOff(each, home, facts),
+      ),
+  );
+}
+
+/** An allocator notices a restore within 20 s, and then pauses for at most 90 s. */
+const LONGEST_RESTORE_MS = 110_000;
+
+/** The restore whose pause may still last at that time, because its region has had another controller since. */
+export function prolongedRestore(facts: Facts, time: number): EntryOf<"fault"> | undefined {
+  const changes = [...select(facts.history, "fault", { fault: "leader-changes" }), ...apiOutages(facts)];
+  return select(facts.history, "fault", { fault: "restore" }).find(
+    ({ region, at, until = at }) =>
+      at <= time &&
+      time < at + LONGEST_RESTORE_MS &&
+      select(between(changes, at, until), "fault", { region }).length > 0,
+  );
 }
 
 /** When the entry's server was taken, if its game had exited and no controller in its region had written since. */

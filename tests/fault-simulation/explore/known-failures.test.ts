@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { judge } from "../judge/judge.ts";
 import { timedHistory } from "../judge/timed-history.ts";
+import type { Feature } from "./features.ts";
 import { KNOWN_FAILURES, knownFailureOf } from "./known-failures.ts";
 
 const match = "duel";
@@ -222,6 +223,21 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ first: "allocate" }, { region: "eu" }],
   },
+  "a repeat takes a second server if a cache in the match's region lacks the match": {
+    history: ({ name = "stalls", region = "us", from = 0.5, until = 25, spare = "eu-b" }) => [
+      [playing("us-a"), fault(name, region, ["allocator"], from, until)],
+      [taken(spare, 21), called("repeat", 20, 22, { server: spare })],
+      called("get", 40, 41, { server: spare, result: "Running" }),
+    ],
+    misses: [{ from: 1.5 }, { until: 19 }, { region: "eu" }, { name: "rejected-writes" }, { spare: "us-b" }],
+  },
+  "a selector for a match's label is told that there is no server if a cache lacks the match": {
+    history: ({ name = "relists", region = "eu", from = 0.5, until = 25, call = "rejoin" }) => [
+      [playing("eu-a"), fault(name, region, ["allocator"], from, until)],
+      called(call, 20, 22, { via: "eu", error: "NoServerError", reason: "NO_SERVER" }),
+    ],
+    misses: [{ from: 1.5 }, { until: 19 }, { region: "us" }, { name: "rejected-writes" }, { call: "repeat" }],
+  },
   "a lookup returns a leaked server while the match's region is silent": {
     history: ({ region = "us", spare = "eu-b" }) => [
       [taken(spare, 0.5), playing("us-a"), called("allocate", 0, 1.5, { server: "us-a" })],
@@ -237,6 +253,14 @@ const EXAMPLES: Record<string, Example> = {
       called("end", 30, 32, { result: "Ended" }),
     ],
     misses: [{ silentAt: 29 }, { endsSecond: false }],
+  },
+  "endMatch by ID ends only a repeat's second server while the match's region lacks its API server": {
+    history: ({ region = "us", outageEnd = 50, endsSecond = true, server = undefined }) => [
+      [playing("us-a"), silent("us", 19, 23), repeat(), outage(region, 35, outageEnd)],
+      endsSecond && [stored("eu-b", "allocator", "Shutdown", 41), became("eu-b", "Shutdown", 41)],
+      called("end", 40, 42, { server, result: "Ended" }),
+    ],
+    misses: [{ region: "eu" }, { outageEnd: 39 }, { endsSecond: false }, { server: "us-a" }],
   },
   "a rejoin confirms the second server that a repeat took while the match's region was silent": {
     history: ({ silentAt = 19, rejoined = "eu-b" }) => [
@@ -272,6 +296,16 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ changedAt: 5 }, { since: 200 }, { message: "no healthy upstream" }],
   },
+  "a list lacks a region whose pause after a restore has started again": {
+    history: ({ region = "us", since = 90, lacked = "us" }) => [
+      [restore("us", 10), outage(region, 30, 50)],
+      called("list", since, since + 1, {
+        error: "UnavailableError",
+        message: `http://eu.invalid: the list lacks the matches of cluster ${lacked}`,
+      }),
+    ],
+    misses: [{ region: "eu" }, { since: 200 }, { lacked: "eu" }],
+  },
   "an end is reported late if the pause after a restore starts again": {
     history: ({ changedAt = 30, endedAt = 100, toldAt = 107 }) => [
       [taken("eu-a", 1, { uid: "a/1" }), restore("eu", 10), fault("leader-changes", "eu", ["controller"], changedAt)],
@@ -280,6 +314,14 @@ const EXAMPLES: Record<string, Example> = {
       { type: "told", match, server: "eu-a", uid: "a/1", outcome: "Failed", at: toldAt },
     ],
     misses: [{ changedAt: 5 }, { toldAt: 200 }, { endedAt: 3 }],
+  },
+  "an outcome is Unknown if the pause after a restore starts again": {
+    history: ({ outageAt = 14, server = "eu-a", takenAt = 37, toldAt = 100 }) => [
+      [restore("eu", 10), outage("eu", outageAt, outageAt + 4), taken(server, takenAt, { uid: "a/1" })],
+      [stored(server, "controller", "Shutdown", 94), became(server, "Shutdown", 94)],
+      { type: "told", match, server, uid: "a/1", outcome: "Unknown", at: toldAt },
+    ],
+    misses: [{ outageAt: 2 }, { server: "us-a" }, { takenAt: 90 }, { toldAt: 200 }],
   },
   "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile": {
     history: ({ hasFinished = true, message = "http://us.invalid: no response" }) => [
@@ -304,6 +346,16 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ since: 30 }],
   },
+  "getMatch reports the end of an earlier server if a cache lacks the new one, whose label a backfill has taken": {
+    history: ({ stalledAt = 9, hasId = true, backfilledAt = 12, server = "eu-a" }) => [
+      [taken("eu-a", 1), became("eu-a", "Unhealthy", 5), taken("eu-b", 10), joined("eu-b", 11)],
+      fault("relists", "eu", ["allocator"], stalledAt, 20),
+      { type: "requested", match: "other", kind: "backfill", hasId, at: 11.5 },
+      stored("eu-b", "allocator", "Allocated", backfilledAt, { request: "other" }),
+      called("get", 15, 15.1, { server, result: "Ended" }),
+    ],
+    misses: [{ stalledAt: 11 }, { hasId: false }, { backfilledAt: 16 }, { server: "eu-b" }],
+  },
   "getMatch returns a server that failed to load, just after the allocation has tried another": {
     history: ({ stalledAt = 5, result = "Loading" }) => [
       [taken("eu-a", 1), became("eu-a", "Unhealthy", 6), taken("eu-b", 6.5), joined("eu-b", 8)],
@@ -316,22 +368,45 @@ const EXAMPLES: Record<string, Example> = {
 
 const request = { type: "requested", match, kind: "private", values, seats, holdMs: 20_000, at: 0 };
 
-describe.for(KNOWN_FAILURES.map((each) => [each.name, each] as const))("%s", ([name, { rules, features }]) => {
+describe.for(KNOWN_FAILURES.map((each) => [each.name, each] as const))("%s", ([name, { rules, features, isById }]) => {
   const { history: entriesOf, misses } = EXAMPLES[name] ?? { history: () => [], misses: [] };
 
   /** What the violations of its rules are taken for. An empty set means that the history breaks none. */
-  function verdicts(change: object) {
+  function verdicts(change: object, ...more: Feature[]) {
     const history = timedHistory([request, ...entriesOf({ ...change })]);
     const violations = judge(history).filter(({ rule }) => rules.includes(rule));
-    return new Set(violations.map((violation) => knownFailureOf(violation, history, features) ?? "new"));
+    return new Set(violations.map((violation) => knownFailureOf(violation, history, [...features, ...more]) ?? "new"));
   }
 
   test("is recognized by its cause", () => {
     expect(verdicts({})).toEqual(new Set([name]));
   });
 
+  test("excuses callers who store their results only if it needs no match ID", () => {
+    expect(verdicts({}, "stored-results")).toEqual(new Set([isById ? "new" : name]));
+  });
+
   test("does not excuse a near miss", () => {
     expect(misses).not.toEqual([]);
     for (const miss of misses) expect(verdicts(miss), JSON.stringify(miss)).toEqual(new Set(["new"]));
+  });
+});
+
+describe("while a match's region is silent", () => {
+  const brokenRules = (...entries: unknown[]) =>
+    judge(timedHistory([{ ...request, hasId: true }, ...entries])).map(({ rule }) => rule);
+
+  test("only a call by ID may hear from a second server that the match has ended", () => {
+    const split = [playing("us-a"), silent("us", 19, 40), repeat()];
+    const rule = "a running match is not reported as over";
+    expect(brokenRules(split, called("end", 30, 31, { result: "AlreadyEnded" }))).not.toContain(rule);
+    expect(brokenRules(split, called("end", 30, 31, { result: "AlreadyEnded", server: "us-a" }))).toContain(rule);
+  });
+
+  test("a replacement there can leave the lost server open to a join with its stored result", () => {
+    const replaced = [taken("eu-a", 1), report("us-1", "us-b", 21), called("join", 30, 31, { server: "eu-a" })];
+    const rule = "a server that was reported as lost is not returned";
+    expect(brokenRules(replaced, silent("eu", 19, 22))).not.toContain(rule);
+    expect(brokenRules(replaced)).toContain(rule);
   });
 });

@@ -9,13 +9,17 @@ import { between, type EntryOf, type History, select } from "../judge/history.ts
 import type { Rule, Violation } from "../judge/judge.ts";
 import type { Feature } from "./features.ts";
 import {
-  apiOutages,
   callsThatTook,
   type Evidence,
   endedDuringLookup,
+  hasEndedSpare,
+  isCutOff,
   LONGEST_ELECTION_MS,
+  mayLackMatch,
+  meetsApiOutage,
   ofCall,
   outagesBeforeElection,
+  prolongedRestore,
   takenAfterUnseenExit,
   wasKilledBeforeFirstSave,
   wasLeftBeforeArrivalWasStored,
@@ -32,11 +36,10 @@ interface KnownFailure {
   readonly rules: readonly Rule[];
   /** The run has all of these. */
   readonly features: readonly Feature[];
+  /** It needs a caller that names a match by its ID, so it never excuses callers who store their results. */
+  readonly isById?: true;
   shows(evidence: Evidence): unknown;
 }
-
-/** An allocator notices a restore within 20 s, and then pauses for at most 90 s. */
-const LONGEST_RESTORE_MS = 110_000;
 
 const SPLIT = "all players of a match meet on one server";
 const REFUSED = "a returning player is not told that there is no server";
@@ -103,6 +106,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a crash through two regions get two servers if a full region gains a server meanwhile",
     rules: ["two reports of one crash get one server", SPLIT],
     features: ["mesh", "double-reports"],
+    isById: true,
     shows: ({ entry, facts }) => {
       const reports = select(facts.ofMatch(entry.match), "called", { call: "replace" });
       const own = reports.find(({ server }) => server === entry.server);
@@ -121,6 +125,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a crash through two regions leak a server if a response between the regions is lost",
     rules: ["no server leaks"],
     features: ["mesh", "double-reports"],
+    isById: true,
     shows: ({ entry, ofMatch, facts }) => {
       const reports = select(ofMatch, "called", { call: "replace" });
       const own = reports.find(({ server }) => server === entry.server);
@@ -134,6 +139,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a crash wait with different keys if both have tried a dead region",
     rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
     features: ["regions", "double-reports", "dead-region"],
+    isById: true,
     shows: ofCall(({ match, since, at }, _, { facts }) => {
       // The report that returns first can break a rule too.
       const reports = select(between(facts.ofMatch(match), since, Infinity), "called", { call: "replace" }).filter(
@@ -149,6 +155,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a match's second crash get two servers if a replica does not remember one of the lost servers",
     rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
     features: ["double-reports"],
+    isById: true,
     shows: ofCall(({ match, server, since, replaces = [] }, _, { facts }) => {
       const reports = select(facts.ofMatch(match), "called", { call: "replace", since });
       const region = facts.regionOf(server);
@@ -171,18 +178,21 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first",
     rules: [SPLIT],
     features: ["failover", "double-reports"],
+    isById: true,
     shows: ofCall(wasSplitByFullRegion),
   },
   {
     name: "two reports of a crash get servers in separate clusters if the match had a second server before",
     rules: ["two reports of one crash get one server"],
     features: ["failover", "double-reports"],
+    isById: true,
     shows: wasSplitByEndedSpare,
   },
   {
     name: "a repeat is told that there is no server while the match's region is silent",
     rules: [REFUSED],
     features: ["keys"],
+    isById: true,
     shows: ofCall(
       (entry, home, { facts }) => entry.call === "repeat" && entry.via !== home && isHindered(entry, home, facts),
     ),
@@ -191,12 +201,30 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "a repeat takes a second server during an API outage, if its match was replaced or has failed over",
     rules: [SPLIT],
     features: ["keys", "repeats"],
+    isById: true,
     shows: ofCall(wasSplitInApiOutage),
+  },
+  {
+    name: "a repeat takes a second server if a cache in the match's region lacks the match",
+    rules: [SPLIT],
+    features: ["keys", "repeats"],
+    isById: true,
+    shows: ofCall((_, home, evidence) =>
+      callsThatTook(evidence, home).some((each) => each.call === "repeat" && mayLackMatch(each, evidence)),
+    ),
+  },
+  {
+    name: "a selector for a match's label is told that there is no server if a cache lacks the match",
+    rules: [REFUSED],
+    features: ["keys", "rejoins"],
+    isById: true,
+    shows: ofCall((entry, _, evidence) => entry.call === "rejoin" && mayLackMatch(entry, evidence)),
   },
   {
     name: "a lookup returns a leaked server while the match's region is silent",
     rules: [SPLIT],
     features: ["keys"],
+    isById: true,
     shows: ofCall(
       (entry, home, evidence) =>
         isHindered(entry, home, evidence.facts) &&
@@ -207,25 +235,25 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "endMatch by ID ends only the second server that a repeat took while the match's region was silent",
     rules: ["a running match is not reported as over"],
     features: ["keys", "repeats", "end-match"],
-    shows: ofCall((entry, home, evidence) => {
-      const { facts } = evidence;
-      const isCutOff = ({ since, at }: EntryOf<"called">): boolean =>
-        facts.isImpaired(["network"], { region: home }, since, at);
-      if (entry.call !== "end" || entry.server || entry.result !== "Ended" || !isCutOff(entry)) return false;
-      return select(between(facts.history, entry.since, entry.at), "stored", { by: "allocator" }).some(
-        ({ server, state, at }) =>
-          state !== "Allocated" &&
-          facts.stateAt(server, at - 1)?.match === entry.match &&
-          callsThatTook({ ...evidence, entry: { ...entry, server }, ofServer: facts.ofServer(server, at) }, home).some(
-            (each) => each.call === "repeat" && isCutOff(each),
-          ),
-      );
-    }),
+    isById: true,
+    shows: ofCall(
+      (entry, home, evidence) => isCutOff(entry, home, evidence.facts) && hasEndedSpare(entry, home, evidence),
+    ),
+  },
+  {
+    name: "endMatch by ID ends only a repeat's second server while the match's region lacks its API server",
+    rules: ["a running match is not reported as over"],
+    features: ["keys", "repeats", "end-match"],
+    isById: true,
+    shows: ofCall(
+      (entry, home, evidence) => meetsApiOutage(entry, home, evidence.facts) && hasEndedSpare(entry, home, evidence),
+    ),
   },
   {
     name: "a rejoin confirms the second server that a repeat took while the match's region was silent",
     rules: ["no server leaks"],
     features: ["keys", "claims", "repeats", "rejoins"],
+    isById: true,
     shows: (evidence) => {
       const { entry, ofMatch, facts } = evidence;
       const home = facts.regionOf(select(ofMatch, "joined").at(-1)?.server);
@@ -256,14 +284,17 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "the pause after a restore starts again when the controller changes",
     rules: ["a call fails only because of a fault", "each request is served once the faults have stopped"],
     features: ["restore"],
+    shows: ofCall(
+      ({ message, since }, _, { facts }) => message?.includes("etcd was restored") && prolongedRestore(facts, since),
+    ),
+  },
+  {
+    name: "a list lacks a region whose pause after a restore has started again",
+    rules: ["a call fails only because of a fault"],
+    features: ["restore"],
     shows: ofCall(({ message, since }, _, { facts }) => {
-      const [restore] = select(facts.history, "fault", { fault: "restore" });
-      if (!restore?.until || !message?.includes("etcd was restored")) return false;
-      const changes = [...select(facts.history, "fault", { fault: "leader-changes" }), ...apiOutages(facts)];
-      return (
-        since < restore.at + LONGEST_RESTORE_MS &&
-        select(between(changes, restore.at, restore.until), "fault", { region: restore.region }).length > 0
-      );
+      const restore = prolongedRestore(facts, since);
+      return restore && message?.endsWith(`the list lacks the matches of cluster ${restore.region}`);
     }),
   },
   {
@@ -271,28 +302,35 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a backend is told of an end within a second"],
     features: ["restore"],
     shows: ({ entry: { match, server, at }, facts }) => {
-      const region = facts.regionOf(server);
-      const [restore] = select(facts.history, "fault", { fault: "restore", region });
       const [told] = select(between(facts.ofMatch(match), at, Infinity), "told", { server });
-      if (!restore?.until || !told || at > restore.until) return false;
-      if (facts.stateAt(server, restore.until)?.state !== "Allocated") return false;
-      const changes = [...select(facts.history, "fault", { fault: "leader-changes" }), ...apiOutages(facts)];
-      return (
-        told.at < restore.at + LONGEST_RESTORE_MS &&
-        select(between(changes, restore.at, restore.until), "fault", { region }).length > 0
-      );
+      const restore = told && prolongedRestore(facts, told.at);
+      if (!restore?.until || restore.region !== facts.regionOf(server)) return false;
+      return at <= restore.until && facts.stateAt(server, restore.until)?.state === "Allocated";
+    },
+  },
+  {
+    name: "an outcome is Unknown if the pause after a restore starts again",
+    rules: ["an outcome is Unknown only if no replica can know it"],
+    features: ["restore"],
+    shows: ({ entry: { server, at }, facts }) => {
+      const restore = prolongedRestore(facts, at);
+      if (!restore?.until || restore.region !== facts.regionOf(server)) return false;
+      // No match begins during the pause, so this one was running by its usual end.
+      return facts.stateAt(server, restore.until)?.state === "Allocated";
     },
   },
   {
     name: "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile",
     rules: ["a call fails only because of a fault"],
     features: ["keys", "claims", "dead-region"],
+    isById: true,
     shows: ofCall(endedDuringLookup),
   },
   {
     name: "endMatch by ID ends its match, but fails if another region is recovering from a restore and then dies",
     rules: ["a call fails only because of a fault"],
     features: ["end-match", "restore", "dead-region"],
+    isById: true,
     shows: ofCall(({ call, server, error, since, at }, home, { ofMatch, facts }) => {
       const [dead] = select(between(facts.history, since, at), "fault", { fault: "dead-region" });
       if (call !== "end" || server || error !== "OutcomeUnknownError" || !dead || dead.region === home) return false;
@@ -304,6 +342,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     name: "getMatch returns the lost server just after its replacement",
     rules: [SPLIT],
     features: ["keys", "replaces"],
+    isById: true,
     shows: ofCall(
       ({ call, server = "", since }, _, { ofMatch, facts }) =>
         call === "get" &&
@@ -315,9 +354,24 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     ),
   },
   {
+    name: "getMatch reports the end of an earlier server if a cache lacks the new one, whose label a backfill has taken",
+    rules: ["a running match is not reported as over"],
+    features: ["keys", "backfill"],
+    isById: true,
+    shows: ofCall((entry, _, evidence) => {
+      const { call, match, server, result, since, at } = entry;
+      const { facts } = evidence;
+      const current = facts.playing(match, since, at)?.server;
+      const label = facts.versions(current, at).findLast(({ request }) => facts.request(request)?.hasId)?.request;
+      const isTaken = label !== match && facts.request(label)?.kind === "backfill";
+      return call === "get" && result === "Ended" && server !== current && isTaken && mayLackMatch(entry, evidence);
+    }),
+  },
+  {
     name: "getMatch returns a server that failed to load, just after the allocation has tried another",
     rules: [SPLIT],
     features: ["keys", "load-seconds"],
+    isById: true,
     shows: ofCall(({ call, match, server, result, since }, _, { ofServer, facts }) => {
       const states = select(ofServer, "became");
       const taken = states.findLastIndex((each) => each.match === match);
@@ -343,7 +397,8 @@ export function knownFailureOf(
     ofServer: facts.ofServer(entry.server, entry.at),
     ofMatch: between(facts.ofMatch(entry.match), 0, entry.at),
   };
-  return KNOWN_FAILURES.find(
+  const candidates = KNOWN_FAILURES.filter(({ isById }) => !isById || !features.includes("stored-results"));
+  return candidates.find(
     (known) =>
       known.rules.includes(rule) && known.features.every((each) => features.includes(each)) && known.shows(evidence),
   )?.name;
