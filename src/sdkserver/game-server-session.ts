@@ -11,6 +11,7 @@ import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { LAST_RUN_ANNOTATION, LOADED_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { UPDATE_LIST_WITH_SEATS } from "#rules/match/seats.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import { applyCounts, type CountsChange, isCountsChange } from "./counts/decide-counts.ts";
 import { GameServerReader } from "./game-server-reader.ts";
@@ -23,6 +24,7 @@ import { InitialValues } from "./runs/initial-values.ts";
 import { replyToChecks } from "./sdk-check.ts";
 import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
+import { RosterWarning } from "./seats/roster-warning.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
 import type { SessionOptions } from "./session-options.ts";
 import { ChangeWriter, type SeenAllocation } from "./writes/change-writer.ts";
@@ -61,6 +63,7 @@ export class GameServerSession {
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
   readonly #seats: SeatTimers;
+  readonly #roster: RosterWarning;
   readonly #appender: ListAppender;
   readonly #departures = new Departures();
   readonly #reader: GameServerReader;
@@ -100,10 +103,15 @@ export class GameServerSession {
     this.#reserve = new ReserveTimer(clock, () =>
       this.#submitInBackground({ ...this.#stateNow("RequestReady"), onlyFrom: "Reserved" }),
     );
+    this.#roster = new RosterWarning({
+      counted: () => this.#counted(),
+      record: (message) => this.#event("Warning", UPDATE_LIST_WITH_SEATS, message),
+    });
     this.#seats = new SeatTimers({
       clock,
       writerId: options.kept.id,
       submit: (change) => this.#submitInBackground(change),
+      onExpiry: (holdId) => this.#roster.onExpiry(holdId),
       onKept: () => this.#event("Warning", "SeatsKept", SEATS_KEPT),
     });
     this.#appender = new ListAppender({
@@ -135,6 +143,7 @@ export class GameServerSession {
     const { source, namespace, name } = this.#options;
     this.#newest.subscribe((gameServer) => {
       if (!gameServer) return this.#end();
+      this.#roster.observe(gameServer);
       this.#seats.observe(gameServer);
     });
     replyToChecks(this.#newest, (key, value) => this.annotate(key, value));
@@ -253,7 +262,9 @@ export class GameServerSession {
       : this.#unheard.protect(decision.change, seen);
     const change = ordered.type === "list" ? this.#departures.record(ordered) : ordered;
     await this.#note(change);
-    return { gameServer: applyCounts(seen, [change]), changed: true };
+    const gameServer = applyCounts(seen, [change]);
+    if (decision.change.type === "list") this.#roster.onChange(decision.change, seen, gameServer);
+    return { gameServer, changed: true };
   }
 
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */

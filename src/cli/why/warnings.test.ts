@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { EVENTS } from "#api/core/resources.ts";
+import { matchSuffix } from "#rules/match/seats.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import type { FoundMatch } from "../match/find-match.ts";
 import { warningsOfMatch } from "./warnings.ts";
@@ -57,4 +58,17 @@ test("a game's exit belongs only to its own match", async () => {
     return (await warningsOfMatch(client, match as FoundMatch)).gameWarnings?.length ?? 0;
   };
   expect([await during(1, 2), await during(3, 5), await during(3), await during(4)]).toEqual([0, 1, 1, 0]);
+});
+
+test("a seat that UpdateList lost belongs only to its own match", async () => {
+  const { client, run, warn } = await open();
+  await warn("lobby", "UpdateListWithSeats", `first ${matchSuffix("uid/12")}`, 1);
+  await warn("lobby", "UpdateListWithSeats", `second ${matchSuffix("uid/123")}`, 2);
+  const of = async (matchUid: string, ending?: object) =>
+    (await warningsOfMatch(client, { namespace: "default", gameServerName: "lobby", matchUid, ending } as FoundMatch))
+      .gameWarnings;
+  expect(await of("uid/12")).toEqual([expect.stringContaining("first")]);
+  expect(await of("uid", { matchUid: "uid/123" })).toEqual([expect.stringContaining("second")]);
+  expect(await of("uid/1")).toBeUndefined();
+  expect((await run("why lobby")).out).toMatch(/^Warning: lobby: second/m);
 });

@@ -7,6 +7,7 @@ import { generatedName } from "#api/meta/names.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { OutageOptions } from "#operations/outage.ts";
+import { matchSuffix, UPDATE_LIST_WITH_SEATS } from "#rules/match/seats.ts";
 import type { FoundMatch } from "../match/find-match.ts";
 import { oneLine } from "../output.ts";
 
@@ -25,6 +26,7 @@ const GAME_WARNINGS: readonly ((event: Event) => boolean)[] = [
   ({ message }) => message === REPEATED_READY,
   ({ reason }) => reason === GAME_EXITED,
   ({ reason }) => reason === PORT_TAKEN,
+  ({ reason }) => reason === UPDATE_LIST_WITH_SEATS,
 ];
 
 export const isGameWarning = (event: Event): boolean => GAME_WARNINGS.some((isWanted) => isWanted(event));
@@ -43,14 +45,18 @@ export function warningsIn(events: readonly Event[]): Warnings {
   return { ...(stops.length > 0 && { stopWarnings: stops }), ...(games.length > 0 && { gameWarnings: games }) };
 }
 
-/** Leaves out the exits of a reused server's other matches. The other warnings hold for every match of a build. */
+/** Leaves out the exits and lost seats of the server's other matches. The other warnings hold for every match of a build. */
 export async function warningsOfMatch(client: Reader, match: FoundMatch): Promise<Warnings> {
   const { namespace, gameServerName, startedAt = "", endedAt = "" } = match;
-  const events = await warningEvents(client, namespace, `,involvedObject.name=${gameServerName}`);
+  const events = await serverEvents(client, namespace, `type=Warning,involvedObject.name=${gameServerName}`);
   // Events have whole seconds. One from the match's first second is the last match's, because it follows an exit by several.
   const isOutside = (event: Event): boolean =>
     timeOf(event) <= Date.parse(startedAt) || timeOf(event) > Date.parse(endedAt);
-  return warningsIn(events.filter((event) => event.reason !== GAME_EXITED || !isOutside(event)));
+  const suffix = matchSuffix(match.ending?.matchUid ?? match.matchUid);
+  const isOfOtherMatch = (event: Event): boolean =>
+    (event.reason === GAME_EXITED && isOutside(event)) ||
+    (event.reason === UPDATE_LIST_WITH_SEATS && !event.message?.endsWith(suffix));
+  return warningsIn(events.filter((event) => !isOfOtherMatch(event)));
 }
 
 /** Only the current revision counts, so that a corrected fleet has no warning. */
@@ -60,7 +66,7 @@ export async function warningsOfFleet(
   signal?: AbortSignal,
 ): Promise<Warnings> {
   const prefix = generatedName(`${status?.rollout?.gameServerSet}-`, "");
-  const events = await warningEvents(client, metadata.namespace, "", signal);
+  const events = await serverEvents(client, metadata.namespace, "type=Warning", signal);
   return warningsIn(events.filter(({ involvedObject }) => involvedObject.name?.startsWith(prefix)));
 }
 
@@ -74,15 +80,15 @@ export async function printGameWarnings(
   for (const warning of found?.gameWarnings ?? []) terminal.err(`Warning: ${oneLine(warning)}`);
 }
 
-/** Empty for a user who may not list Events. */
-async function warningEvents(
+/** The Events of game servers that have these fields. Empty for a user who may not list Events. */
+export async function serverEvents(
   client: Reader,
   namespace: string | undefined,
-  more: string,
+  fields: string,
   signal?: AbortSignal,
 ): Promise<readonly Event[]> {
   try {
-    const fieldSelector = `type=Warning,involvedObject.kind=GameServer${more}`;
+    const fieldSelector = `involvedObject.kind=GameServer,${fields}`;
     return (await client.list(EVENTS, { namespace, fieldSelector, signal })).items;
   } catch (error) {
     if (isForbidden(error)) return [];

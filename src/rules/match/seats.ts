@@ -123,3 +123,13 @@ export function whySeatsAreKept(server: GameServer): string | undefined {
   const which = writer === undefined ? "is not Stadion's" : "is from Stadion 0.2.0 or earlier";
   return `Held seats will not expire and cannot be confirmed, because the SDK server ${which}. Replace the game server with one that has the current SDK server`;
 }
+
+/** The reason of the event that an expiry causes. */
+export const SEATS_EXPIRED = "SeatsExpired";
+/** Ends that event's message if the last seats of an unconfirmed claim have expired. The CLI finds the event by this text. */
+export const NONE_CONFIRMED = "; none is left, and the match is not confirmed";
+
+/** The reason of the Warning event for a game whose `UpdateList` has cost a seat. */
+export const UPDATE_LIST_WITH_SEATS = "UpdateListWithSeats";
+/** Ends that event's message, so that each match of a server has an event of its own. */
+export const matchSuffix = (matchUid: string): string => `(Match UID: ${matchUid})`;

@@ -1,7 +1,8 @@
 /** Relative changes to counters, lists and players, which can be applied to any later version of the GameServer. */
 
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
-import { expiredSeats } from "#rules/match/seats.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { expiredSeats, NONE_CONFIRMED, SEATS_EXPIRED } from "#rules/match/seats.ts";
 import { applyWithSeats } from "../seats/decide-seats.ts";
 import { applyToCounter, type CounterChange, counterOf, mergeCounterChanges } from "./decide-counter.ts";
 import { applyToList, type ListChange, listOf, mergeListChanges } from "./decide-list.ts";
@@ -87,14 +88,18 @@ export function countsEvents(
   const players = changes.some(({ type }) => type === "players") && now;
   const expired = expiredSeats(after) - expiredSeats(before);
   return [
-    ...(expired > 0
-      ? [event("SeatsExpired", `Removed ${expired} unconfirmed ${expired === 1 ? "seat" : "seats"}`)]
-      : []),
+    ...(expired > 0 ? [event(SEATS_EXPIRED, describeExpiry(expired, after))] : []),
     ...counters,
     ...lists,
     ...(players && old?.capacity !== now.capacity ? [event("PlayerCapacity", `Set to ${now.capacity}`)] : []),
     ...(players && !isEqual(old?.ids ?? [], now.ids ?? []) ? [event("PlayerCount", `Set to ${now.count}`)] : []),
   ];
+}
+
+function describeExpiry(count: number, after: GameServer): string {
+  const { pendingClaim, holds } = readMatch(after);
+  const rest = pendingClaim && holds.length === 0 ? NONE_CONFIRMED : "";
+  return `Removed ${count} unconfirmed ${count === 1 ? "seat" : "seats"}${rest}`;
 }
 
 const event = (reason: string, message: string) => ({ type: "Normal" as const, reason, message });

@@ -100,7 +100,10 @@ function openSession(world: LocalGameServer, options: LocalModeOptions, log: Log
     namespace,
     source: world,
     writer: world,
-    recorder: { event: (_object, _type, reason, message) => log.debug({ reason }, `Event: ${message}`) },
+    recorder: {
+      event: (_object, type, reason, message) =>
+        log[type === "Warning" ? "warn" : "debug"]({ reason }, `Event: ${message}`),
+    },
     clock,
     log,
     intervalMs: 0,

@@ -13,6 +13,8 @@ export interface SeatTimersOptions {
   /** The ID of this SDK server's journal. */
   readonly writerId: string;
   readonly submit: (change: ListChange) => void;
+  /** Called when a hold's time is up, before its expiry is submitted. */
+  readonly onExpiry: (holdId: string) => void;
   /** Called when the seats that were held at the start are kept for good. */
   readonly onKept: () => void;
 }
@@ -42,7 +44,7 @@ export class SeatTimers {
 
   /** Call it with every new version of the server. */
   observe(gameServer: GameServer): void {
-    const { clock, writerId, submit, onKept } = this.#options;
+    const { clock, writerId, submit, onExpiry, onKept } = this.#options;
     const keepsAll = this.#isFirst && mayHaveLostConfirmations(gameServer, writerId);
     this.#isFirst = false;
     this.#isUsed ||= hasHadSeats(gameServer);
@@ -54,8 +56,11 @@ export class SeatTimers {
     this.#timers = new Map();
     // No player has the address of a match that is loading.
     for (const { id, list, seconds } of readMatch(gameServer).pendingLoad ? [] : readMatch(gameServer).holds) {
-      const expiry: ListChange = { type: "list", key: list, ...NO_VALUES, expire: [id] };
-      const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), () => submit(expiry));
+      const expire = (): void => {
+        onExpiry(id);
+        submit({ type: "list", key: list, ...NO_VALUES, expire: [id] });
+      };
+      const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), expire);
       this.#timers.getOrInsertComputed(id, () => before.get(id) ?? start());
     }
     for (const [id, cancel] of before) if (!this.#timers.has(id)) cancel();
