@@ -54,6 +54,8 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Killed: `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds in the Fleet's Pod template. ${STOP_TARGET_ADVICE}`,
 };
 
+const HIDDEN_CRASH = `${BY_STOP_FAILURE.Crashed} Shutdown() gives the match the outcome Completed, so after a crash, the game and its start script must exit with an error without calling it.`;
+
 const EXITED_EARLY =
   'The command exited with code 0 before the game was Ready, so read its output for the cause. A start script can hide a failure, as a pipe does without "set -o pipefail". It must also wait for the game.';
 /** After this long, a game may instead have been stopped for its missing health pings. */
@@ -61,8 +63,13 @@ const SLOW_START_SECONDS = 10;
 
 type Failure = Pick<Ending, "reason"> & Partial<Ending>;
 
+/** A start script or an error handler may call `Shutdown()` after a crash. That looks the same as a crash while stopping. */
+export const mayHideCrash = ({ reason, inMatch, stopFailure }: Failure): boolean =>
+  reason === "Completed" && inMatch === true && stopFailure === "Crashed";
+
 export function adviceFor(failure: Failure): string | undefined {
   const { reason, inMatch, signal, stopFailure, parameters, exitCode, stateSeconds } = failure;
+  if (mayHideCrash(failure)) return HIDDEN_CRASH;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
   if (reason === "NeverReady" && exitCode === 0)
     return (stateSeconds?.starting ?? 0) < SLOW_START_SECONDS

@@ -1,6 +1,7 @@
 /** Tells from a game server's Events how it ended, for one that has no record. */
 import type { Event } from "#api/core/event.ts";
-import { END_REASONS, type EndReason } from "#api/endings/end-reason.ts";
+import { END_REASONS, type EndReason, STOP_FAILURES } from "#api/endings/end-reason.ts";
+import type { Ending } from "#api/endings/record.ts";
 
 type Note = Pick<Event, "reason" | "message">;
 
@@ -30,4 +31,12 @@ export function endingOfEvents(events: readonly Note[]): { reason?: EndReason; p
     return reason ? { reason } : { problem: event.reason === "Unhealthy" ? event.message : undefined };
   }
   return {};
+}
+
+/** What a `FailedStop` event says. It can outlast the record, and needs no CRD. */
+export function failedStopIn(events: readonly Note[]): Pick<Ending, "stopFailure" | "exitCode" | "signal"> | undefined {
+  const message = events.find(({ reason }) => reason === "FailedStop")?.message ?? "";
+  const [, text, code, signal] = /^The game (.+) \(exit code (\d+)(?:, (\w+))?\)$/.exec(message) ?? [];
+  const stopFailure = (["Crashed", "Killed"] as const).find((each) => STOP_FAILURES[each] === text);
+  return stopFailure && { stopFailure, exitCode: Number(code), signal };
 }

@@ -1,5 +1,6 @@
 /** Gathers what the cluster knows about a match. The result is the JSON output of `stadion why --match-id`. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Reader } from "#kube/client.ts";
 import type { Connection } from "#local/connection.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -13,7 +14,8 @@ import { knownReason } from "./event-ending.ts";
 import { describeCause, describeDrain, type Explanation } from "./explain.ts";
 import { serverRemedy } from "./remedy.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES } from "./source.ts";
-import { warningsOfMatch } from "./warnings.ts";
+import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
+import { serverEvents, warningsOfMatch } from "./warnings.ts";
 
 export interface MatchExplanation extends Explanation, FoundMatch {
   readonly kind: "Match";
@@ -53,9 +55,18 @@ export async function explainMatch(
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
     ...remedy,
     advice: remedy?.badNodes ? remedy.advice : cause && adviceFor(cause),
+    ...((await wasUnplayed(connection.client, match)) && UNPLAYED),
     ...(await warningsOfMatch(connection.client, match)),
     ...log,
   };
+}
+
+/** False for a match with a record, which says more. */
+async function wasUnplayed(client: Reader, match: FoundMatch): Promise<boolean> {
+  const { namespace, gameServerName, endReason, ending, startedAt = "", endedAt = "" } = match;
+  if (endReason !== "Completed" || ending) return false;
+  const events = await serverEvents(client, namespace, `involvedObject.name=${gameServerName}`);
+  return allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt));
 }
 
 function describeState({ state, endReason, endedBy }: FoundMatch, host: GameServer | undefined): string {

@@ -16,12 +16,13 @@ import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { describeLaunch } from "../describe/launch.ts";
-import { adviceFor } from "./advice.ts";
+import { adviceFor, mayHideCrash } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
-import { endingOfEvents, knownReason } from "./event-ending.ts";
+import { endingOfEvents, failedStopIn, knownReason } from "./event-ending.ts";
 import { explainFleetState, type FleetState } from "./fleet-state.ts";
 import { fleetRemedy, type Remedy, serverRemedy } from "./remedy.ts";
 import { optional, recordedEndings, type Source } from "./source.ts";
+import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
 import { type Warnings, warningsIn, warningsOfFleet } from "./warnings.ts";
 
 export interface TimelineEntry {
@@ -146,13 +147,24 @@ function describeUnrecorded(
     return { endedAt, summary: hasFailed ? "It failed, and has no record" : "It has ended, and nothing shows why" };
   }
   const inMatch = log ? log.kind === "match" || log.kind === "failedMatch" : wasInMatch(events);
-  return { endedAt, reason, summary: describeCause({ reason, inMatch }), advice: adviceFor({ reason }) };
+  const stop = failedStopIn(events);
+  const allocatedAt = lastTimeOf(events, "Allocated");
+  if (reason === "Completed" && inMatch && !stop && allocatedAt > 0 && allSeatsExpired(events, allocatedAt))
+    return { endedAt, reason, ...UNPLAYED };
+  const cause = { reason, inMatch, ...stop };
+  return { endedAt, reason, summary: describeCause(cause), advice: adviceFor(stop ? cause : { reason }) };
 }
 
+/** 0 if no event has that reason. */
+const lastTimeOf = (events: readonly Event[], wanted: string): number =>
+  Math.max(
+    0,
+    ...events.map(({ reason, lastTimestamp }) => (reason === wanted && Date.parse(lastTimestamp ?? "")) || 0),
+  );
+
 function wasInMatch(events: readonly Event[]): boolean {
-  const last = (state: string): number =>
-    Math.max(...events.map(({ reason, lastTimestamp }) => (reason === state && Date.parse(lastTimestamp ?? "")) || 0));
-  return last("Allocated") > 0 && last("Allocated") >= last("Ready");
+  const allocatedAt = lastTimeOf(events, "Allocated");
+  return allocatedAt > 0 && allocatedAt >= lastTimeOf(events, "Ready");
 }
 
 const ENDING_EVENT = /^(Unhealthy|Error|Shutdown):/;
@@ -207,11 +219,13 @@ export async function explainFleet(
 type Cause = Pick<Ending, "reason" | "inMatch" | "exitCode" | "signal" | "stopFailure">;
 
 export function describeCause({ reason, inMatch, exitCode, signal, stopFailure }: Cause): string {
+  const exit = exitCode === undefined ? "" : ` (exit code ${exitCode}${signal ? `, ${signal}` : ""})`;
+  if (mayHideCrash({ reason, inMatch, stopFailure }))
+    return `The game called Shutdown() and then exited with an error${exit}, so it may have crashed during the match`;
   // A newer controller may know more reasons.
   const summary = knownReason(reason) ? END_REASONS[reason].summary : reason;
   const when = inMatch && !WITHOUT_MATCH_CLAUSE.has(reason) ? " during a match" : "";
   const cause = inMatch && reason === "Completed" ? "The match finished" : summary + when;
-  const exit = exitCode === undefined ? "" : ` (exit code ${exitCode}${signal ? `, ${signal}` : ""})`;
   return `${cause}${describeFailedStop(stopFailure)}${exit}`;
 }
 

@@ -1,15 +1,18 @@
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { notFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
+import { NONE_CONFIRMED } from "#rules/match/seats.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { adviceFor } from "./advice.ts";
 import { endingOfEvents } from "./event-ending.ts";
 import type { MatchExplanation } from "./explain-match.ts";
 import { formatExplanation } from "./format.ts";
+import { allSeatsExpired } from "./unplayed.ts";
 
 const time = (minute: number): string => `2030-01-01T00:${String(minute).padStart(2, "0")}:00Z`;
 
@@ -265,4 +268,67 @@ test("a failure of the current revision is named even if its record has no outpu
   await record("old", { revision: 1 });
   await record("new", { revision: 2, inMatch: false, output: undefined });
   expect((await run("why arena")).out).toMatch(/revision, 2, .* why new$/m);
+});
+
+describe("a Completed match is not called finished", () => {
+  async function openWithEvents() {
+    const opened = await open();
+    const note = (name: string, minute: number, reason: string, message = "") =>
+      opened.client.create(EVENTS, {
+        apiVersion: "v1",
+        kind: "Event",
+        metadata: { namespace: "default", generateName: `${name}.` },
+        involvedObject: { kind: "GameServer", namespace: "default", name, uid: name },
+        reason,
+        message,
+        lastTimestamp: time(minute),
+      });
+    const why = async (what: string) => JSON.parse((await opened.run(`why ${what} -o json`)).out);
+    return { ...opened, note, why };
+  }
+
+  test("if its game exited with an error after Shutdown(), as a record or an event shows", async () => {
+    const { record, finished, note, why } = await openWithEvents();
+    await record("recorded", { reason: "Completed", stopFailure: "Crashed", exitCode: 1 });
+    finished("unrecorded");
+    await note("unrecorded", 1, "FailedStop", "The game crashed while stopping (exit code 1)");
+    for (const name of ["recorded", "unrecorded"]) {
+      const { summary, advice, ending, reason = ending.reason } = await why(name);
+      expect(summary).toMatch(/^(?!.*finished).*Shutdown\(\).*exit code 1.*may have crashed/);
+      expect(advice).toMatch(/normalExitCodes.*without calling it/);
+      expect(reason).toBe("Completed");
+    }
+    await record("slow", { reason: "Completed", stopFailure: "Killed", exitCode: 137 });
+    await record("ended", { reason: "MatchEnded", stopFailure: "Crashed", exitCode: 1 });
+    expect((await why("slow")).summary).toMatch(/^The match finished, and the game was killed/);
+    expect((await why("ended")).summary).toMatch(/^A backend .* crashed while stopping/);
+  });
+
+  test("if all its seats expired before any was confirmed", async () => {
+    const { finished, note, why } = await openWithEvents();
+    const cases = { empty: [2, NONE_CONFIRMED], partly: [2, ""], earlier: [0, NONE_CONFIRMED] } as const;
+    for (const [name, [minute, rest]] of Object.entries(cases)) {
+      finished(name);
+      await note(name, 1, "Allocated");
+      await note(name, minute, "SeatsExpired", `Removed 1 unconfirmed seat${rest}`);
+    }
+    expect(await why("empty")).toMatchObject({
+      reason: "Completed",
+      summary: expect.stringContaining("before any player was confirmed"),
+      advice: expect.stringContaining("can reach the server"),
+    });
+    for (const name of ["partly", "earlier"]) expect((await why(name)).summary).toBe("The match finished");
+  });
+
+  test("and a repeated expiry counts only for the matches in which it happened", () => {
+    const repeated = {
+      reason: "SeatsExpired",
+      message: NONE_CONFIRMED,
+      firstTimestamp: time(1),
+      lastTimestamp: time(5),
+    };
+    const during = (start: number, end: number) =>
+      allSeatsExpired([repeated as Event], Date.parse(time(start)), Date.parse(time(end)));
+    expect([during(0, 1), during(1, 4), during(4, 6), during(5, 7)]).toEqual([true, false, true, false]);
+  });
 });
