@@ -93,3 +93,7 @@ test("JSON and YAML are printable, and parse to the same values", async () => {
     }),
   );
 });
+
+test("a newline in a cell does not start another row", () => {
+  expect(textTable(["WORLD", "LEFT"], [["a\nb\tc", "1"]])).toBe("WORLD  LEFT\na b c  1");
+});

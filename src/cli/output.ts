@@ -28,7 +28,7 @@ export { oneLine };
 /** Rows of cells as aligned lines, as kubectl prints them. */
 export type ColumnWriter = (rows: readonly (readonly string[])[]) => string;
 
-/** Aligns columns without borders. Each column stays as wide as its widest cell so far. */
+/** Aligns columns without borders, with one line for each row. Each column stays as wide as its widest cell so far. */
 export function columnWriter(): ColumnWriter {
   const none = ["top", "top-mid", "top-left", "top-right", "bottom", "bottom-mid", "bottom-left", "bottom-right"];
   const empty = [...none, "left", "left-mid", "mid", "mid-mid", "right", "right-mid", "middle"];
@@ -40,7 +40,7 @@ export function columnWriter(): ColumnWriter {
     });
     // The table measures its cells, as emoji and CJK characters are wider than their length. A first row carries the earlier widths.
     const ruler = (rows[0] ?? []).map((_, position) => "-".repeat(widths[position] ?? 0));
-    table.push(ruler, ...rows.map((row) => row.map((cell) => ({ content: printable(cell) }))));
+    table.push(ruler, ...rows.map((row) => row.map((cell) => ({ content: printable(cell).replace(/[\n\t]/g, " ") }))));
     const lines = table.toString().split("\n").slice(1);
     widths = table.options.colWidths;
     return lines.map((line) => line.trimEnd()).join("\n");
@@ -114,10 +114,14 @@ export async function formatted(value: JsonValue, format: Output): Promise<strin
   return withEscapes(document.toString({ lineWidth: 0, doubleQuotedAsJSON: true })).replace(/\n$/, "");
 }
 
+/** One of several values on a line. It is quoted as in JSON if it could be taken for another value, for two, or for none. */
+export const listedValue = (value: string): string =>
+  /^[^\s,"]+$/.test(value) && isPrintable(value) ? value : withEscapes(JSON.stringify(value));
+
 const isPrintable = (text: string): boolean => printable(text) === text;
 
 /** JSON and YAML escape only ASCII's control characters. The others must be within double quotes. */
-const withEscapes = (text: string): string =>
+export const withEscapes = (text: string): string =>
   text.replace(/[\x7f-\uffff]/g, (found) =>
     isPrintable(found) ? found : `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );

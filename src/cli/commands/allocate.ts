@@ -22,7 +22,7 @@ import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, select
 import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
 import { holdOption, type SeatFlags, seatListOption, seatOption, withSeatFlags } from "../allocation-seats.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, nonEmpty, seconds, wholeNumber, withoutKind } from "../arguments.ts";
-import { formatted, type OutputFormat, type Terminal, textTable } from "../output.ts";
+import { formatted, type OutputFormat, oneLine, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { explainRefusal, storeFailureLine } from "../status/refusal-cause.ts";
 
@@ -252,7 +252,7 @@ export async function printAllocation(terminal: Terminal, sent: JsonObject, outp
       terminal.err("This key was used before: showing the server that it allocated then.");
   }
   const { explanation, clusters = [] } = response.status ?? {};
-  for (const cluster of clusters) terminal.err(describeCluster(cluster));
+  for (const cluster of clusters) terminal.err(oneLine(describeCluster(cluster)));
   if (explanation) terminal.err(explanationTable(explanation));
   return state;
 }

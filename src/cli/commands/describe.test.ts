@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
-import { FLEETS } from "#api/agones/resources.ts";
+import { parse } from "yaml";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { autoscalerManifest, fleetManifest, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
+import { autoscalerManifest, fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 
 const NAMESPACE = "/api/v1/namespaces/default";
 
@@ -54,4 +56,41 @@ test("describe does not print a Secret's values", async () => {
     expect(out).toContain("key: 7 bytes");
     expect(out).not.toMatch(new RegExp(`hunter2|${btoa("hunter2")}`));
   }
+});
+
+test("describe shows each list value and player ID as one, and keeps the lines of a text", async () => {
+  const { client, run, server } = await openCommandLine();
+  const values = [
+    "ana",
+    "ana\n- ben",
+    "cy, di",
+    "ana\x1b[0m",
+    "ana\r",
+    "\u2028\u202e",
+    "",
+    `${"long ".repeat(9)}\nname`,
+  ];
+  const created = await client.create(GAMESERVERS, gameServer("lobby"));
+  const held = JSON.stringify([{ id: "1", list: "players", seconds: 30, values: values.slice(0, 4) }]);
+  const status = { lists: { players: { capacity: 9n, values }, "a\nb": { capacity: 1n } }, players: { ids: values } };
+  await client.update(GAMESERVERS, {
+    ...created,
+    metadata: { ...created.metadata, annotations: { [HELD_SEATS_ANNOTATION]: held, note: "x\nName: forged" } },
+    status: { ...created.status, ...status },
+  });
+  const { out } = await run("describe gs lobby");
+  for (const key of ["values", "ids"]) {
+    const items = new RegExp(`${key}:\n((?: +- .*\n)+)`).exec(out)?.[1] ?? "";
+    expect(
+      items
+        .trimEnd()
+        .split("\n")
+        .flatMap((line) => parse(line)),
+    ).toEqual(values);
+  }
+  expect(out).toContain(String.raw`"a\nb":`);
+  expect(out).toContain(String.raw`ana, "ana\n- ben", "cy, di", "ana\u001b[0m"`);
+  expect(out.match(/^ *Name:/gm)).toHaveLength(1);
+  await server.make(`${NAMESPACE}/configmaps`, { metadata: { name: "c" }, data: { text: "one\ntwo" } });
+  expect((await run("describe configmap c")).out).toMatch(/text: \|-\n +one\n +two/);
 });

@@ -16,7 +16,7 @@ import { printable } from "#api/meta/printable.ts";
 import { imagesOf } from "#operations/images.ts";
 import { describeReuse } from "#rules/gameserver/reuse.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/match/seats.ts";
-import { oneLine, textTable } from "../output.ts";
+import { listedValue, oneLine, textTable, withEscapes } from "../output.ts";
 import { describeLaunch } from "./launch.ts";
 import type { Related } from "./related.ts";
 
@@ -123,14 +123,21 @@ function field(name: string, value: JsonValue | undefined): string[] {
   const withoutNulls = (_: unknown, member: unknown): unknown => member ?? undefined;
   const document = new Document({ [title]: value }, withoutNulls);
   visit(document, {
-    Scalar: (_, node) => {
-      if (typeof node.value !== "string" || printable(node.value) === node.value) return;
+    Scalar: (place, node) => {
+      if (typeof node.value !== "string") return;
       const shown = printable(node.value);
-      // Double quotes would escape the escapes.
-      Object.assign(node, { value: shown, type: shown.includes("\n") ? "BLOCK_LITERAL" : "QUOTE_SINGLE" });
+      // A key or a list's item stays on one line, or it would look like several. A field's text, such as a log, keeps its lines.
+      if (place !== "value") {
+        if (shown !== node.value || shown.includes("\n")) node.type = "QUOTE_DOUBLE";
+      } else if (shown !== node.value) {
+        // Double quotes would escape the escapes.
+        Object.assign(node, { value: shown, type: shown.includes("\n") ? "BLOCK_LITERAL" : "QUOTE_SINGLE" });
+      }
     },
   });
-  return document.toString({ lineWidth: 0 }).trimEnd().split("\n");
+  return withEscapes(document.toString({ lineWidth: 0, doubleQuotedAsJSON: true }))
+    .trimEnd()
+    .split("\n");
 }
 
 function table<T>(
@@ -164,7 +171,7 @@ function seatLines(server: GameServer): string[] {
         taken - held.length,
         held.length,
         Math.max(0, Number(capacity ?? 0) - taken),
-        shorten(held.join(", ")),
+        shorten(held.map(listedValue).join(", ")),
       ];
     }),
     `  Expired: ${expired}`,
