@@ -5,6 +5,7 @@
  */
 import { once } from "node:events";
 import { connect } from "node:http2";
+import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -48,7 +49,8 @@ test("a sidecar that stops after the claim timeout warns of a seat that a gRPC c
   const log = { ...silentLogger, info: ({ grpcPort }: { grpcPort?: number }) => grpcPort && port.resolve(grpcPort) };
   const place = { namespace: "default", name: "game", host: "127.0.0.1", grpcPort: 0, httpPort: 0, healthPort: 0 };
   const stop = new AbortController();
-  const options = { ...place, gates, intervalMs: 0, outlivesSignal: false, client, clock, log };
+  const stateFile = join(node.stateDir, "sidecar.json");
+  const options = { ...place, gates, intervalMs: 0, outlivesSignal: false, stateFile, client, clock, log };
   const running = runSidecar(options, stop.signal, new AbortController().signal);
   running.catch(port.reject);
   const session = connect(`http://127.0.0.1:${await port.promise}`).on("error", () => {});
