@@ -56,7 +56,7 @@ export async function apply(connection: Connection, { manifests }: Params): Prom
   const warned = (warning: string): void => void warnings.push(warning);
   const batch = new ApplyBatch(connection.transport, objects, "default", { warned });
   for (const object of objects) {
-    await mapLocalFolder(connection, object, { namespace: "default", warned });
+    await mapLocalFolder(connection, object, { namespace: "default", warned, batch: objects });
     await batch.apply(object);
   }
   return { warnings };
