@@ -30,6 +30,7 @@ public sealed class Allocator(HttpClient http, Uri url, string token)
             limit.CancelAfter(limitMs);
             using var request = new HttpRequestMessage(HttpMethod.Post, target);
             request.Headers.Authorization = new("Bearer", token);
+            if (http.DefaultRequestHeaders.UserAgent.Count == 0) request.Headers.Add("User-Agent", "stadion-client");
             request.Headers.Add("Idempotency-Key", $"{key}-{replacements}");
             request.Headers.Add("Grpc-Timeout", $"{limitMs * 9L / 10}m");
             request.Content = new StringContent(json, Encoding.UTF8, "application/json");
