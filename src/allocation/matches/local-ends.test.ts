@@ -149,8 +149,9 @@ test("a match without a stored UID is followed by the one that a list gives it",
   expect(await check(match)).toMatchObject(OPEN);
   await exit(match, 1);
   for (const _ of ["from its server", "from its record"]) {
-    expect((await check(match)).missing).toEqual([matchUid]);
-    expect(await get(match)).toMatchObject({ endCause: "Crashed", outcome: "Failed" });
+    expect((await check(match)).ended).toMatchObject([{ matchUid, outcome: "Failed" }]);
+    for (const each of [get, (await replica()).get])
+      expect(await each(match)).toMatchObject({ endCause: "Crashed", outcome: "Failed" });
     await world.pass(2000);
   }
 });

@@ -28,6 +28,8 @@ import { SortedList } from "../select/sorted-list.ts";
 export const ENDED_MS = 3_600_000;
 /** The most index keys of ended matches. A match takes one for its server, and one for each ID and world. */
 export const MAX_ENDED_KEYS = 30_000;
+/** The most ended matches without a stored UID. They have their own bound, so that plain allocations displace no others. */
+export const MAX_PLAIN_ENDS = 10_000;
 const MAX_ENDED_PER_KEY = 8;
 const UNEXPLAINED: Partial<EndedMatch> = { cause: "Unknown", holdMs: 0 };
 
@@ -62,6 +64,11 @@ export class MatchIndex implements InformerHandler<GameServer> {
   readonly #byKey = new Map<string, Set<Entry>>();
   readonly #lists = new Map<string, SortedList<Entry>>();
   readonly #ended = new LRUCache<string, readonly EndedMatch[]>({ maxSize: MAX_ENDED_KEYS, sizeCalculation: () => 1 });
+  /** By server, because a match without a stored UID has no ID or world. */
+  readonly #plainEnds = new LRUCache<string, readonly EndedMatch[]>({
+    maxSize: MAX_PLAIN_ENDS,
+    sizeCalculation: (ends) => ends.length,
+  });
   readonly #waiters = new Map<string, Set<() => void>>();
 
   /** `isCatchingUp` is true while the informer may have missed versions of the servers that it reports. */
@@ -72,25 +79,25 @@ export class MatchIndex implements InformerHandler<GameServer> {
 
   add(server: GameServer): void {
     // It ended before this replica saw it.
-    if (hasEnded(server) && readMatch(server).uid) this.#remember(endOfUnseen(server, this.#clock.now()));
+    if (hasEnded(server)) this.#remember(endOfUnseen(server, this.#clock.now()));
     this.#change(objectKey(server), server);
   }
 
   update(server: GameServer, old: GameServer): void {
-    const ended = this.#lastEndOn(server);
     // Without sidecar containers, a game that was restarted after a crash can call Ready() before the controller sees that.
     const hasFailed = this.#isCatchingUp() ? hasEnded(server) : server.status?.state === "Unhealthy";
-    if (ended?.holdMs && old.status?.state === "RequestReady" && hasFailed && !readMatch(server).readySince)
-      Object.assign(ended, UNEXPLAINED);
-    if (ended) Object.assign(ended, revised(ended, server));
+    for (const ended of this.#lastEndsOn(server)) {
+      if (ended.holdMs && old.status?.state === "RequestReady" && hasFailed && !readMatch(server).readySince)
+        Object.assign(ended, UNEXPLAINED);
+      Object.assign(ended, revised(ended, server));
+    }
     this.#change(objectKey(server), server);
   }
 
   delete(server: GameServer): void {
-    const ended = this.#lastEndOn(server);
     // The controller may have corrected the end in a version that was missed.
-    if (ended?.holdMs && this.#isCatchingUp()) Object.assign(ended, UNEXPLAINED);
-    else if (ended) Object.assign(ended, { holdMs: 0 });
+    for (const ended of this.#lastEndsOn(server))
+      Object.assign(ended, ended.holdMs && this.#isCatchingUp() ? UNEXPLAINED : { holdMs: 0 });
     this.#change(objectKey(server), undefined);
   }
 
@@ -107,7 +114,9 @@ export class MatchIndex implements InformerHandler<GameServer> {
 
   ended(query: Query): EndedMatch[] {
     const since = this.#clock.now() - ENDED_MS;
-    return (this.#ended.peek(keyOf(query)) ?? []).filter(
+    const key = keyOf(query);
+    // A direct update can start a match that has the start time of the one before, so the plain end is the later.
+    return [...(this.#plainEnds.peek(key) ?? []), ...(this.#ended.peek(key) ?? [])].filter(
       ({ names, endedAt = 0 }) => endedAt > since && isNamedBy(names, query),
     );
   }
@@ -136,8 +145,7 @@ export class MatchIndex implements InformerHandler<GameServer> {
   #change(key: string, server: GameServer | undefined): void {
     const entry = this.#byServer.get(key);
     const match = server && isInMatch(server) ? { names: namesOf(server), server } : undefined;
-    // Matches without a UID are skipped, so that plain allocations use no memory here.
-    if (entry && !goesOn(entry.match, server) && readMatch(entry.match.server).uid) {
+    if (entry && !goesOn(entry.match, server)) {
       // An etcd restore has brought back an earlier version, which says nothing about the end.
       const later = server && isNewerVersion(server, entry.match.server) ? server : undefined;
       this.#remember(endOf(entry.match, later, this.#clock.now()));
@@ -170,15 +178,21 @@ export class MatchIndex implements InformerHandler<GameServer> {
     }
   }
 
-  /** All keys of an ended match share the returned object, so changing it changes them all. */
-  #lastEndOn(server: GameServer): EndedMatch | undefined {
-    const ended = this.#ended.peek(objectKey(server))?.[0];
-    return ended?.names.matchUids[0]?.startsWith(`${server.metadata.uid}/`) ? ended : undefined;
+  /** The server's last end with a stored UID, and its last without. All keys of an end share the returned object. */
+  #lastEndsOn(server: GameServer): EndedMatch[] {
+    const key = objectKey(server);
+    return [this.#ended.peek(key)?.[0], this.#plainEnds.peek(key)?.[0]].filter(
+      (ended): ended is EndedMatch => ended?.names.matchUids[0]?.startsWith(`${server.metadata.uid}/`) === true,
+    );
   }
 
   #remember(ended: EndedMatch): void {
+    const hasStoredUid = ended.names.matchUids.length > 1;
+    // Without a start time, the server's next match would have the same UID.
+    if (!hasStoredUid && ended.startedAt === undefined) return;
+    const ends = hasStoredUid ? this.#ended : this.#plainEnds;
     for (const key of keysOf(ended.names))
-      this.#ended.set(key, [ended, ...(this.#ended.peek(key) ?? [])].slice(0, MAX_ENDED_PER_KEY));
+      ends.set(key, [ended, ...(ends.peek(key) ?? [])].slice(0, MAX_ENDED_PER_KEY));
   }
 }
 

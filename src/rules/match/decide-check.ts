@@ -4,10 +4,10 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import { hasEnded } from "../endings/classify.ts";
 import { outcomeOf } from "../endings/match-outcome.ts";
 import { type EndedMatch, isFinal, namesOf, revised } from "./decide-match.ts";
-import { isInMatch } from "./read.ts";
+import { isInMatch, readMatch } from "./read.ts";
 
 /** `SERVER_UID/VERSION`, with the server's version before the allocation, or `SERVER_UID/tMILLISECONDS`. */
-const MATCH_UID = /^([\w-]{1,64})\/(?:(\d{1,64})|t\d{1,16})$/;
+const MATCH_UID = /^([\w-]{1,64})\/(?:(\d{1,64})|t(\d{1,16}))$/;
 
 export const isMatchUid = (text: string): boolean => MATCH_UID.test(text);
 
@@ -27,15 +27,17 @@ export type Check = EndedMatch | "open" | "missing";
 export function decideCheck({ matchUid, server, ended, now }: CheckSnapshot): Check {
   if (ended && !isFinal(ended, now)) return "open";
   if (ended) return outcomeOf(ended.cause) === "Unknown" ? "missing" : ended;
-  const [, serverUid, resourceVersion] = MATCH_UID.exec(matchUid) ?? [];
-  if (!server || server.metadata.uid !== serverUid || !resourceVersion) return "missing";
+  const [, serverUid, resourceVersion, startedAt] = MATCH_UID.exec(matchUid) ?? [];
+  if (!server || server.metadata.uid !== serverUid) return "missing";
   // The cache has not seen the allocation yet.
-  if (!isNewerVersion(server, { ...server, metadata: { resourceVersion } })) return "open";
+  if (resourceVersion && !isNewerVersion(server, { ...server, metadata: { resourceVersion } })) return "open";
   if (hasEnded(server)) return "missing";
   // The controller has yet to see that this call came from the process that hosted the match.
   if (server.status?.state === "RequestReady") return "open";
   const names = namesOf(server);
   if (isInMatch(server) && names.matchUids.includes(matchUid)) return "open";
+  // Times have no order, so the server must show that it was Ready after this very allocation.
+  if (startedAt && Number(startedAt) !== readMatch(server).readyAfter) return "missing";
   // A server that fails is never used again, so one that goes on has ended its match normally.
   const past = { ...names, matchUids: [matchUid], matchId: "", matchLabels: [], world: "", marks: undefined };
   const unseen = { endedBy: undefined, startedAt: undefined, endedAt: undefined, holdMs: 0 };

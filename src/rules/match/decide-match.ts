@@ -10,7 +10,7 @@ import { isLaunching } from "../gameserver/launch.ts";
 import { DISRUPTED_MATCH_ANNOTATION, END_CAUSE_ANNOTATION } from "./keys.ts";
 import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
-import { isInMatch, readMatch } from "./read.ts";
+import { isBetweenMatches, isInMatch, readMatch } from "./read.ts";
 import { resetAsShutdown } from "./transition.ts";
 
 /** The longest that an outcome waits for the controller, which normally acts within milliseconds. */
@@ -52,12 +52,17 @@ export interface EndedMatch {
   readonly endedAt: number | undefined;
   /** For how long after `endedAt` the cause may still change. */
   readonly holdMs: number;
+  /** True if its server was seen to go on without it, so that no later failure is the match's. */
+  readonly wasLeft?: boolean;
 }
+
+/** The UID of a match that has no stored one. All of a server's matches without a start time have the same. */
+export const uidByStart = (serverUid: string | undefined, startedAt = 0): string => `${serverUid}/t${startedAt}`;
 
 export function namesOf(server: GameServer): Names {
   const { namespace = "", name = "", uid, labels } = server.metadata;
   const match = readMatch(server);
-  const byTime = `${uid}/t${match.startedAt ?? 0}`;
+  const byTime = uidByStart(uid, match.startedAt);
   return {
     namespace,
     fleet: labels?.[FLEET_LABEL] ?? "",
@@ -126,27 +131,34 @@ export function endOf({ names, server }: RunningMatch, later: GameServer | undef
   const cause = own ? causeIn(server, own, own !== later) : "Unknown";
   // The label of an abandoned server can outlast the repeat that received it, so it must not decide the outcome.
   const reason = ((cause === "Completed" || cause === "LaunchFailed") && unusedMatch(server)) || cause;
+  // A request may have stored a UID in a version that was missed. The controller names the match by that.
+  const hasNewUid = own && !readMatch(server).uid && readMatch(own).uid && hasSameStart(server, own);
   const ended: EndedMatch = {
-    names,
+    names: hasNewUid ? namesOf(own) : names,
     reason,
     cause,
     endedBy: own && reason === "MatchEnded" ? matchEndedBy(own) : undefined,
     startedAt: readMatch(server).startedAt,
     endedAt,
     holdMs: own ? Infinity : 0,
+    wasLeft: own !== undefined && isBetweenMatches(own),
   };
   return later && own ? revised(ended, later) : ended;
 }
 
+const hasSameStart = (a: GameServer, b: GameServer): boolean => readMatch(a).startedAt === readMatch(b).startedAt;
+
 /** The cause that two versions of a server show. `wasReset` says that the second stands for a later run. */
 function causeIn(before: GameServer, after: GameServer, wasReset: boolean): EndCause {
-  if (!hasEnded(after)) return "Completed";
-  // After a gap in the watch, the server may have ended in a later match, or between two.
   const [was, is] = [readMatch(before), readMatch(after)];
-  const isLater = is.uid ? is.uid !== was.uid : is.startedAt !== was.startedAt;
-  if (isLater || is.readySince !== was.readySince) return "Completed";
-  // Ready() has removed the UID, but may have come from a process that was restarted after a crash.
-  if (was.uid && !is.uid && !was.world) return "Unknown";
+  // After a gap in the watch, the server may be in a later match, or may have ended in one or between two.
+  if (is.readyAfter !== was.readyAfter && is.readyAfter !== undefined) return "Completed";
+  // The match may go on, because Agones' allocator moves the start whenever it selects an Allocated server.
+  if (!was.uid && !isBetweenMatches(after) && !hasSameStart(before, after)) return "Unknown";
+  if (!hasEnded(after)) return "Completed";
+  if (was.uid && (is.uid ? is.uid !== was.uid : !hasSameStart(before, after))) return "Completed";
+  // Ready() has ended the match, but may have come from a process that was restarted after a crash.
+  if ((was.uid && !is.uid && !was.world) || (is.wasLeft && !was.wasLeft)) return "Unknown";
   if (!isTerminal(after)) return "Deleted";
   const stored = storedEndReason(after);
   if (stored || after.status?.state !== "Shutdown") return stored ?? "Unhealthy";
@@ -162,7 +174,7 @@ export function revised(ended: EndedMatch, later: GameServer): EndedMatch {
   };
   const [cause, disruption] = [stored(END_CAUSE_ANNOTATION), stored(DISRUPTED_MATCH_ANNOTATION)];
   // A set moves its Unhealthy servers to Shutdown, so the state does not show how the match ended.
-  if (cause) return { ...ended, reason: "Unhealthy", cause, holdMs: 0 };
+  if (cause && !ended.wasLeft) return { ...ended, reason: "Unhealthy", cause, holdMs: 0 };
   if (ended.cause === "Completed" && disruption && isEndReason(disruption))
     return { ...ended, reason: disruption, cause: disruption, holdMs: 0 };
   if (ended.holdMs === 0) return ended;
@@ -182,8 +194,8 @@ export const isFinal = ({ holdMs, endedAt = Infinity }: EndedMatch, now: number)
 
 /** For a server that has ended: its last version in a match, as far as it shows that. Undefined if it ended outside a match. */
 export function lastMatchOf(ended: GameServer): GameServer | undefined {
-  const { startedAt, isOfThisRun } = readMatch(ended);
-  if (ended.status?.state !== "Allocated" && (startedAt === undefined || !isOfThisRun)) return undefined;
+  const { startedAt, isOfThisRun, wasLeft } = readMatch(ended);
+  if (ended.status?.state !== "Allocated" && (startedAt === undefined || !isOfThisRun || wasLeft)) return undefined;
   const { deletionTimestamp: _, ...metadata } = ended.metadata;
   return { ...ended, metadata, status: { ...ended.status, state: "Allocated" } };
 }
@@ -192,9 +204,11 @@ export function lastMatchOf(ended: GameServer): GameServer | undefined {
 export function endOfUnseen(server: GameServer, endedAt?: number): EndedMatch {
   const last = lastMatchOf(server);
   const ended = endOf({ names: namesOf(server), server: last ?? server }, server, endedAt);
-  if (last || !readMatch(server).uid) return ended;
-  // The server has kept the UID after its match, as it does while a world is saved.
-  return revised({ ...ended, reason: "Completed", cause: "Completed", endedBy: undefined, holdMs: 0 }, server);
+  if (last) return ended;
+  // The server ended outside a match, unless the controller has stored otherwise.
+  const idle = revised({ ...ended, reason: "Completed", cause: "Completed", endedBy: undefined, holdMs: 0 }, server);
+  // A server keeps its UID after a normal end, while a world is saved. Without one, nothing shows how the match ended.
+  return readMatch(server).uid || idle.reason !== "Completed" ? idle : { ...idle, reason: "Unknown", cause: "Unknown" };
 }
 
 /** A match's sort key in lists, across all clusters. A page token is the position of the last match that was returned. */

@@ -6,10 +6,10 @@ import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { classifyEnding, type MatchEnd, type Surroundings } from "../endings/classify.ts";
 import { gameExit, previousExit } from "../endings/game-exit.ts";
 import { causeOf, type EndCause, isDisruption } from "../endings/match-outcome.ts";
-import { type EndedMatch, endOf, lastMatchOf, namesOf, type Query } from "./decide-match.ts";
+import { type EndedMatch, endOf, lastMatchOf, namesOf, type Query, uidByStart } from "./decide-match.ts";
 import { annotate } from "./edit.ts";
 import { END_CAUSE_ANNOTATION } from "./keys.ts";
-import { isInMatch, readMatch } from "./read.ts";
+import { isInMatch } from "./read.ts";
 
 /**
  * Adds the cause to a write that is being made anyway, if its server is or was Unhealthy in a match without a stored reason. `stored` is the
@@ -33,10 +33,9 @@ const isGamesOwn = ({ reason, cause }: EndedMatch): boolean => cause === "Comple
 
 /** The value of `DISRUPTED_MATCH_ANNOTATION`, if the server alone would wrongly show this match as completed. */
 export function disruptionOf({ before, after, reason }: MatchEnd): string | undefined {
-  // Allocators remember no match that was made with only Agones' fields.
-  const { uid } = readMatch(before);
-  if (!uid || !isDisruption(reason) || !isInMatch(before)) return undefined;
-  return isGamesOwn(endOf({ names: namesOf(before), server: before }, after)) ? `${reason},${uid}` : undefined;
+  if (!isDisruption(reason) || !isInMatch(before)) return undefined;
+  const names = namesOf(before);
+  return isGamesOwn(endOf({ names, server: before }, after)) ? `${reason},${names.matchUids[0]}` : undefined;
 }
 
 type RecordedEnd = Pick<Ending, "matchUid" | "matchEndReason" | "matchEndCause">;
@@ -65,14 +64,18 @@ export function recordedEnd(
 /** The end of the match that a query names by its server and UID, if the record is of that match. */
 export function endInRecord(record: Ending, query: Query): EndedMatch | undefined {
   const { matchUid, matchEndReason, matchEndCause, fleetName = "" } = record;
-  if (matchUid !== query.matchUid || !matchEndReason || (query.fleet && query.fleet !== fleetName)) return undefined;
+  if (!matchUid || !matchEndReason || (query.fleet && query.fleet !== fleetName)) return undefined;
+  const startedAt = Date.parse(record.matchStartedAt ?? "") || undefined;
+  // The match may have been listed before a request stored its UID.
+  const matchUids = startedAt ? [matchUid, uidByStart(record.gameServerUID, startedAt)] : [matchUid];
+  if (!matchUids.includes(query.matchUid)) return undefined;
   const { namespace, gameServerName, matchId, world } = query;
   return {
-    names: { namespace, fleet: fleetName, gameServerName, matchUids: [matchUid], matchId, matchLabels: [], world },
+    names: { namespace, fleet: fleetName, gameServerName, matchUids, matchId, matchLabels: [], world },
     reason: matchEndReason as EndCause,
     cause: matchEndCause ?? matchEndReason,
     endedBy: undefined,
-    startedAt: Date.parse(record.matchStartedAt ?? "") || undefined,
+    startedAt,
     endedAt: Date.parse(record.endedAt) || undefined,
     holdMs: 0,
   };

@@ -49,6 +49,8 @@ export const NONCE_ANNOTATION = "stadion.dev/call-nonce";
 export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
 export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
+/** `LAST_ALLOCATED`: the game has left that match with `Ready()` or `Reserve()`, and the server has not been Ready since. */
+export const LEFT_MATCH_ANNOTATION = "stadion.dev/left-match";
 
 /** `REASON,MATCH_UID`: why the Pod was stopped, if its game then ended this match as if it had completed. */
 export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
@@ -169,6 +171,8 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [POSTPONED_STATE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  // It is set after the match's other keys are removed.
+  [LEFT_MATCH_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   // It is set after the reset, and so remains until the next process is Ready.
   [ENDED_BY_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "inherited" },
   [CORDON_GRACE_ANNOTATION]: { lasts: "match", setBy: "other", hidden: "always" },

@@ -14,6 +14,7 @@ import {
   CLAIM_WINDOW_ANNOTATION,
   CLAIMED_ANNOTATION,
   HOSTED_ANNOTATION,
+  LEFT_MATCH_ANNOTATION,
   LOAD_ANNOTATION,
   LOADED_ANNOTATION,
   MATCH_START_ANNOTATION,
@@ -144,6 +145,17 @@ class MatchState {
   /** When the server became Ready, if that was stored and it has not been allocated since. */
   get readySince(): number | undefined {
     return parseTime(this.#time(READY_SINCE_ANNOTATION));
+  }
+
+  /** The time of the last allocation before the server was last Ready, if it has been Ready after a match. */
+  get readyAfter(): number | undefined {
+    return parseTime(this.#annotations[READY_SINCE_ANNOTATION]?.split("/")[1]);
+  }
+
+  /** True if the server is between matches, or failed there before it was Ready. An SDK server of 0.9.0 does not mark the latter. */
+  get wasLeft(): boolean {
+    const mark = this.#annotations[LEFT_MATCH_ANNOTATION];
+    return isBetweenMatches(this.#server) || (mark !== undefined && mark === this.#lastAllocated);
   }
 
   /** The claim timeout that is running, if any. */

@@ -24,6 +24,7 @@ import {
   FENCE_ANNOTATION,
   type Kind,
   LAST_RUN_ANNOTATION,
+  LEFT_MATCH_ANNOTATION,
   LOAD_ANNOTATION,
   MATCH_UID_ANNOTATION,
   POSTPONED_STATE_ANNOTATION,
@@ -37,7 +38,7 @@ import {
   WORLD_ANNOTATION,
 } from "./keys.ts";
 import { type MarkChange, withMark } from "./marks.ts";
-import { beganWithLoad, isBetweenMatches, isLoaded } from "./read.ts";
+import { beganWithLoad, isBetweenMatches, isLoaded, readMatch } from "./read.ts";
 import { initialRecord, reset } from "./reset.ts";
 import { type SeatHold, seatRecords } from "./seats.ts";
 import { currentAllocation } from "./write-ids.ts";
@@ -136,7 +137,7 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
     case "Postpone":
       return annotate(server, { [POSTPONED_STATE_ANNOTATION]: event.call });
     case "End":
-      return { ...endScope(server, "match"), status: { ...server.status, state: event.state } };
+      return endMatch(server, event.state);
     case "EndByCaller":
       return whyNotReused(server, currentAllocation(server))
         ? shutDownBy(server, event.caller)
@@ -189,6 +190,14 @@ function setMetadata(server: GameServer, labels: Entries, annotations: Entries):
       ...(unloads && launchesOnAllocation(server.spec) && { [WAS_LOADED_ANNOTATION]: "true" }),
     },
   });
+}
+
+/** Marks the match as left until `MarkReady` does, so that it is not blamed if the server fails before then. */
+function endMatch(server: GameServer, state: "RequestReady" | "Ready" | "Reserved"): GameServer {
+  const needsMark = state !== "Ready" && readMatch(server).startedAt !== undefined;
+  const mark = needsMark ? server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] : undefined;
+  const ended = annotate(endScope(server, "match"), { [LEFT_MATCH_ANNOTATION]: mark });
+  return { ...ended, status: { ...server.status, state } };
 }
 
 const closeWorld = (server: GameServer): GameServer =>
