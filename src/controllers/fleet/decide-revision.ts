@@ -92,7 +92,10 @@ function adopted(current: GameServerSet | undefined, old: readonly GameServerSet
   return stable ? { revision: 2, stableRevision: 1, stableGameServerSet: stable.metadata.name } : { revision: 1 };
 }
 
-/** The status with which the next revision begins. `restored` is set for an undo. */
+/**
+ * The status with which the next revision begins. `restored` is set for an undo. An unfinished revision
+ * takes the fallback's place only if it has passed its probation and its canary.
+ */
 function superseded(
   fleet: Fleet,
   stored: RolloutStatus,
