@@ -40,7 +40,7 @@ export async function stopThroughCommand(request: StopRequest, stop: Stop): Prom
 export async function stopGameDirectly(request: StopRequest, stop: Stop): Promise<void> {
   let plan = await planStop(request, stop, likelyGames);
   await stopGamesThenLaunchers(plan);
-  // A loop has started the game again.
+  // A loop has started the game again. The steps are repeated once, and a script that has survived SIGTERM gets SIGHUP.
   if (!request.command?.length && (await restartedGames(plan)).length > 0) {
     plan = await planStop(request, stop, likelyGames, new Set());
     await stopGamesThenLaunchers(
