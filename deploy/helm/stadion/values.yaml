@@ -109,7 +109,7 @@ agones:
     ping: {name: stadion-ping, pullPolicy: IfNotPresent}
     hooks: {name: stadion-hooks, pullPolicy: IfNotPresent}
     testGame: {name: stadion-simple-game-server}
-    # Only servers with spec.reuse pull it. It follows the sidecar's pullSecret, alwaysPull and securityContext.
+    # Only servers with spec.reuse or spec.launch pull it. It follows the sidecar's pullSecret, alwaysPull and securityContext.
     runner: {name: stadion-runner}
     sdk:
       name: stadion-sdk

@@ -1,6 +1,10 @@
 {{- /*
 API Priority and Fairness. An allocation occupies a slot of the API server until it ends, so it must not share a priority level
 with the requests that it waits for. docs/reference/flow-control.md explains the numbers.
+
+Without the levels, allocations share workload-low, which lends most of its slots and is slow to get them back. So
+waitingAllocations must stay below the slots that it never lends. With the default minRequestLimit and an API server of 122 slots,
+a burst takes all that it can borrow only if other levels are busy, or with --enable-aggregator-routing.
 */}}
 
 {{- /* Takes root. Non-empty on GKE. Argo CD passes the list of APIs, but removes the suffix from the version. */}}
