@@ -1,14 +1,26 @@
+/**
+ * Random changes, broken and silent watches, outages, compactions and etcd restores, against the states that the server really had.
+ * `INFORMER_RUNS=5000 npm test -- shared-informer.prop` tries more cases.
+ */
+import assert from "node:assert/strict";
 import fc from "fast-check";
-import { expect, test } from "vitest";
-import type { JsonObject, JsonValue } from "#api/meta/json.ts";
-import { type KubeObject, objectKey, type ResourceType, type WatchEvent } from "#api/meta/object.ts";
+import { test } from "vitest";
+import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
-import { silentLogger } from "#runtime/logger.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { createClient } from "../api-client.ts";
 import { type Fault, withFaults } from "../testing/fault-injection.ts";
-import { type Transport, TransportError, type TransportRequest } from "../transport/transport.ts";
+import { TinyServer } from "../testing/tiny-server.ts";
+import { SilenceError } from "../transport/connection-pool.ts";
+import { TransportError } from "../transport/transport.ts";
+import type { InformerHandler } from "./informer.ts";
 import { createInformer } from "./shared-informer.ts";
+
+const RUNS = Number(process.env.INFORMER_RUNS ?? 300);
+/** Longer than the longest backoff and a list. */
+const RECOVERY_MS = 30_000;
+const COLORS = ["red", "blue"];
 
 const things: ResourceType<KubeObject> = {
   group: "",
@@ -19,112 +31,48 @@ const things: ResourceType<KubeObject> = {
   decode: (json) => json as unknown as KubeObject,
 };
 
-/** A fake API server for list and watch, whose history can be compacted and whose watches can be ended. */
-class TinyServer implements Transport {
-  readonly objects = new Map<string, JsonObject>();
-  #version = 1;
-  #floor = 1;
-  #history: { readonly version: number; readonly event: WatchEvent }[] = [];
-  readonly #watches = new Set<{ end?: { readonly error?: Error } }>();
-  #wake = Promise.withResolvers<void>();
+const ERRORS = {
+  reset: new TransportError("reset"),
+  throttled: statusError("TooManyRequests", "slow down"),
+  internal: statusError("InternalError", "etcd has no leader"),
+  forbidden: statusError("Forbidden", "the role is missing"),
+};
+const SILENCE = new TransportError("silent", { cause: new SilenceError() });
 
-  put(name: string): void {
-    const uid = this.#uid(name) ?? `uid-${this.#version}`;
-    this.#record(this.objects.has(name) ? "MODIFIED" : "ADDED", { name, uid });
-  }
-
-  remove(name: string): void {
-    if (this.objects.has(name)) this.#record("DELETED", { name, uid: this.#uid(name) });
-  }
-
-  bookmark(): void {
-    this.#record("BOOKMARK", {});
-  }
-
-  /** Compacts the history, so that any watcher that is behind must list again. */
-  forget(): void {
-    this.#floor = this.#version;
-    this.#history = [];
-    this.#notify();
-  }
-
-  endWatches(error?: Error): void {
-    for (const watch of this.#watches) watch.end = { error };
-    this.#notify();
-  }
-
-  async exchange(): Promise<JsonObject> {
-    const metadata = { resourceVersion: String(this.#version) };
-    return { apiVersion: "v1", kind: "ThingList", metadata, items: [...this.objects.values()] };
-  }
-
-  async watch({ query, signal }: TransportRequest): Promise<AsyncIterable<readonly WatchEvent[]>> {
-    const since = Number(query?.resourceVersion);
-    if (since < this.#floor) throw statusError("Expired", "too old resource version");
-    signal?.addEventListener("abort", () => this.#notify(), { once: true });
-    return this.#events(since, signal);
-  }
-
-  text(): Promise<never> {
-    throw new Error("not asked for");
-  }
-
-  async *#events(since: number, signal?: AbortSignal): AsyncGenerator<readonly WatchEvent[]> {
-    const watch: { end?: { readonly error?: Error } } = {};
-    this.#watches.add(watch);
-    let at = since;
-    while (!signal?.aborted) {
-      const woken = this.#wake.promise;
-      if (at < this.#floor) throw statusError("Expired", "fell behind");
-      const unsent = this.#history.filter(({ version }) => version > at);
-      at = unsent.at(-1)?.version ?? at;
-      if (unsent.length > 0) yield unsent.map(({ event }) => event);
-      if (watch.end?.error) throw watch.end.error;
-      if (watch.end) return;
-      await woken;
-    }
-  }
-
-  #uid(name: string): JsonValue | undefined {
-    return (this.objects.get(name)?.metadata as JsonObject | undefined)?.uid;
-  }
-
-  #record(type: WatchEvent["type"], meta: JsonObject): void {
-    const version = ++this.#version;
-    const object = { metadata: { ...meta, resourceVersion: String(version) } };
-    this.#history.push({ version, event: { type, object } });
-    if (type === "DELETED") this.objects.delete(String(meta.name));
-    else if (type !== "BOOKMARK") this.objects.set(String(meta.name), object);
-    this.#notify();
-  }
-
-  #notify(): void {
-    this.#wake.resolve();
-    this.#wake = Promise.withResolvers();
-  }
-}
-
-const name = fc.constantFrom("a", "b", "c");
 type Step =
-  | { readonly do: "put" | "remove"; readonly name: string }
-  | { readonly do: "bookmark" | "forget" | "end" | "break" }
+  | { readonly do: "put" | "remove"; readonly name: string; readonly color: string }
+  | { readonly do: "bookmark" | "compact" | "snapshot" | "restore" | "end" | "stall" | "timeOut" }
+  | { readonly do: "reconnect" | "expireList" | "rejectList" | "addHandler" | "recover" }
+  | { readonly do: "break" | "outage"; readonly error: keyof typeof ERRORS }
   | { readonly do: "wait"; readonly ms: number };
-const one = (arbitrary: fc.Arbitrary<Step>) => arbitrary.map((step): readonly Step[] => [step]);
-const change: fc.Arbitrary<Step> = fc.record({ do: fc.constantFrom("put", "put", "remove"), name });
-const wait: fc.Arbitrary<Step> = fc.record({ do: fc.constant("wait"), ms: fc.constantFrom(0, 50, 500, 20_000) });
-const disruption: fc.Arbitrary<Step> = fc.record({ do: fc.constantFrom("bookmark", "forget", "end", "break") });
+
+const change: fc.Arbitrary<Step> = fc.record({
+  do: fc.constantFrom("put", "put", "remove"),
+  name: fc.constantFrom("a", "b", "c", "d"),
+  color: fc.constantFrom(...COLORS),
+});
+const wait: fc.Arbitrary<Step> = fc.record({ do: fc.constant("wait"), ms: fc.constantFrom(0, 50, 120, 500, 20_000) });
+const failure: fc.Arbitrary<Step> = fc.record({
+  do: fc.constantFrom("break", "break", "outage"),
+  error: fc.constantFrom("reset", "reset", "throttled", "internal", "forbidden"),
+});
+const only = (...names: Exclude<Step, { name: string } | { error: string } | { ms: number }>["do"][]) =>
+  fc.constantFrom(...names.map((name): Step => ({ do: name })));
+const other = only(
+  ...(["bookmark", "compact", "snapshot", "restore", "end", "stall", "timeOut"] as const),
+  ...(["reconnect", "expireList", "rejectList", "addHandler", "recover"] as const),
+);
+const changes = fc.array(change, { minLength: 1, maxLength: 4 });
 /** Changes that happen while the watch is down, and that the history may no longer show when it is back. */
-const gap = fc
-  .tuple(fc.array(change, { minLength: 1, maxLength: 4 }), fc.boolean())
-  .map(([changes, forgotten]): readonly Step[] => [
-    { do: "break" },
-    ...changes,
-    ...(forgotten ? [{ do: "forget" } as const] : []),
-    { do: "wait", ms: 500 },
-  ]);
+const gap = fc.tuple(failure, changes, only("compact", "bookmark"), wait);
+/** Changes that the informer has seen, and that the server then loses. */
+const lostWrites = fc.tuple(only("snapshot"), changes, only("recover"), only("restore"), wait);
 const steps = fc
-  .array(fc.oneof(one(change), one(wait), one(disruption), gap), { maxLength: 20, size: "max" })
-  .map((all) => all.flat());
+  .array(fc.oneof(changes, fc.tuple(wait), fc.tuple(failure), fc.tuple(other), fc.tuple(other), gap, lostWrites), {
+    maxLength: 15,
+    size: "max",
+  })
+  .map((all) => all.flat(2));
 const fault = fc.oneof(
   { weight: 3, arbitrary: fc.constant<Fault | undefined>(undefined) },
   fc.constantFrom<Fault>(
@@ -132,66 +80,152 @@ const fault = fc.oneof(
     { type: "cut", after: 0 },
     { type: "cut", after: 1 },
     { type: "lose-response" },
+    { type: "refuse", error: statusError("Expired", "injected") },
   ),
-  fc.constant<Fault>({ type: "refuse", error: statusError("Expired", "injected") }),
 );
 
-async function act(server: TinyServer, clock: FakeClock, each: Step) {
-  if (each.do === "wait") await clock.advance(each.ms);
-  else if (each.do === "put") server.put(each.name);
-  else if (each.do === "remove") server.remove(each.name);
-  else if (each.do === "bookmark") server.bookmark();
-  else if (each.do === "forget") server.forget();
-  else if (each.do === "end") server.endWatches();
-  else server.endWatches(new TransportError("reset"));
+const textOf = (objects: Iterable<Pick<KubeObject, "metadata">>): string =>
+  Array.from(objects, ({ metadata: { name, uid, resourceVersion } }) => `${name} ${uid} ${resourceVersion}`)
+    .sort()
+    .join(", ");
+
+/** Rebuilds the cache from the events alone. */
+class Follower implements InformerHandler<KubeObject> {
+  readonly objects = new Map<string, KubeObject>();
+  readonly wrong: string[] = [];
+
+  add(object: KubeObject): void {
+    if (this.objects.has(objectKey(object))) this.wrong.push("added twice");
+    this.objects.set(objectKey(object), object);
+  }
+
+  update(object: KubeObject, old: KubeObject): void {
+    if (this.objects.get(objectKey(object)) !== old) this.wrong.push("update of something else");
+    if (object.metadata.uid !== old.metadata.uid) this.wrong.push("update across UIDs");
+    if (textOf([object]) === textOf([old])) this.wrong.push("update without a change");
+    this.objects.set(objectKey(object), object);
+  }
+
+  delete(old: KubeObject): void {
+    if (this.objects.get(objectKey(old)) !== old) this.wrong.push("delete of something else");
+    this.objects.delete(objectKey(old));
+  }
 }
 
-test("after any watch failures, the cache and the handlers' events converge on the server's state", async () => {
+class Run {
+  readonly clock = new FakeClock();
+  readonly server = new TinyServer(this.clock);
+  readonly informer;
+  readonly #followers: Follower[] = [];
+  #faults: (Fault | undefined)[];
+  /** The earliest of the server's states that the cache may still show. */
+  #reached = 0;
+  #rejectsList = false;
+  /** The cache at the last rejected list, and the first of the server's states that may replace it. */
+  #rejected: { readonly before: string; readonly until: number } | undefined;
+
+  constructor(faults: readonly (Fault | undefined)[]) {
+    const { clock, server } = this;
+    this.#faults = [...faults];
+    const client = withFaults(createClient(server), () => {
+      // A list is followed by a watch, so this also sees what lasts only between two steps.
+      try {
+        this.#check();
+      } catch (error) {
+        this.#followers[0]?.wrong.push(String(error));
+      }
+      return this.#faults.shift();
+    });
+    const acceptList = async () => {
+      if (!this.#rejectsList) return true;
+      this.#rejectsList = false;
+      // As after a restore: the SDK servers write back what was lost, and no earlier state may be used.
+      const before = textOf(this.informer.lister.list());
+      await clock.sleep(100);
+      if (textOf(this.informer.lister.list()) !== before) this.#followers[0]?.wrong.push("list used before accepted");
+      server.put("written-back", "red");
+      this.#rejected = { before, until: server.states.length - 1 };
+      return false;
+    };
+    this.informer = createInformer(client, things, { clock, log, acceptList, random: () => 1, freeze: true });
+    this.informer.addIndex("color", ({ metadata }) => [metadata.labels?.color ?? ""]);
+    this.informer.addHandler({ update: () => assert.fail("a handler's error must not reach the others") });
+    this.#addHandler();
+  }
+
+  async act(step: Step): Promise<void> {
+    const { server, clock } = this;
+    if (step.do === "wait") await clock.advance(step.ms);
+    else if (step.do === "put" || step.do === "remove") server[step.do](step.name, step.color);
+    else if (step.do === "break") server.endWatches(ERRORS[step.error]);
+    else if (step.do === "outage") await this.#outage(ERRORS[step.error]);
+    else if (step.do === "end") server.endWatches();
+    else if (step.do === "timeOut") server.endWatches(SILENCE);
+    else if (step.do === "reconnect") this.informer.reconnect();
+    else if (step.do === "rejectList") this.#rejectsList = true;
+    else if (step.do === "addHandler") this.#addHandler();
+    else if (step.do === "recover") await this.#recover();
+    else server[step.do]();
+    this.#check();
+  }
+
+  #addHandler(): void {
+    const follower = new Follower();
+    this.#followers.push(follower);
+    this.informer.addHandler(follower);
+  }
+
+  async #outage(error: Error): Promise<void> {
+    this.server.outage = error;
+    this.server.endWatches(error);
+    await this.clock.advance(RECOVERY_MS);
+    assert(this.informer.isStale, "the cache is not marked stale during an outage");
+  }
+
+  async #recover(): Promise<void> {
+    const { server, informer } = this;
+    this.#faults = [];
+    server.outage = undefined;
+    if (server.hasStalledWatch) informer.reconnect();
+    await this.clock.advance(RECOVERY_MS);
+    assert.equal(textOf(informer.lister.list()), textOf(server.states.at(-1) ?? []), "the cache did not catch up");
+    assert(informer.synced && !informer.isStale, "the cache is still marked stale");
+  }
+
+  #check(): void {
+    const { lister } = this.informer;
+    const cached = textOf(lister.list());
+    const from = this.#rejected && this.#rejected.before !== cached ? this.#rejected.until : 0;
+    this.#reached = this.server.states.findIndex(
+      (state, at) => at >= Math.max(from, this.#reached) && textOf(state) === cached,
+    );
+    assert(this.#reached >= 0, `the cache went back, or shows a state that it must not: ${cached}`);
+    for (const { objects, wrong } of this.#followers) {
+      assert.deepEqual(wrong, []);
+      assert.equal(textOf(objects.values()), cached, "the events do not add up to the cache");
+    }
+    for (const color of COLORS) {
+      const wanted = lister.list().filter(({ metadata }) => metadata.labels?.color === color);
+      assert.equal(textOf(lister.byIndex("color", color)), textOf(wanted), "the index differs from the cache");
+    }
+  }
+}
+
+test("the cache and the events follow the server's states in order, and catch up after any failure or restore", {
+  timeout: Math.max(20_000, RUNS * 100),
+}, async () => {
   await fc.assert(
     fc.asyncProperty(steps, fc.array(fault, { maxLength: 10 }), async (scenario, faults) => {
-      const clock = new FakeClock();
-      const server = new TinyServer();
-      const faultsLeft = [...faults];
-      const client = withFaults(createClient(server), () => faultsLeft.shift());
-      const informer = createInformer(client, things, { clock, log: silentLogger, random: () => 1, freeze: true });
-      informer.addIndex("uid", ({ metadata }) => [metadata.uid ?? ""]);
-      const delivered = new Map<string, KubeObject>();
-      const wrong: string[] = [];
-      informer.addHandler({
-        add: (object) => {
-          if (delivered.has(objectKey(object))) wrong.push("added twice");
-          delivered.set(objectKey(object), object);
-        },
-        update: (object, old) => {
-          if (delivered.get(objectKey(object)) !== old) wrong.push("update of something else");
-          if (object.metadata.uid !== old.metadata.uid) wrong.push("update across UIDs");
-          delivered.set(objectKey(object), object);
-        },
-        delete: (old) => {
-          if (delivered.get(objectKey(old)) !== old) wrong.push("delete of something else");
-          delivered.delete(objectKey(old));
-        },
-      });
-
+      const run = new Run(faults);
       const abort = new AbortController();
-      const running = informer.run(abort.signal);
-      for (const each of scenario) await act(server, clock, each);
-      faultsLeft.length = 0;
-      await clock.advance(60_000);
-
-      const plain = ({ metadata }: KubeObject) => ({ ...metadata });
-      const state = [...server.objects.values()].map((object) => object.metadata as object);
-      expect(wrong).toEqual([]);
-      expect(informer.lister.list().map(plain).sort(byName)).toEqual(state.sort(byName));
-      expect([...delivered.values()].sort(byName)).toEqual([...informer.lister.list()].sort(byName));
-      for (const object of informer.lister.list())
-        expect(informer.lister.byIndex("uid", object.metadata.uid ?? "")).toEqual([object]);
-
-      abort.abort();
+      const running = run.informer.run(abort.signal);
+      try {
+        for (const step of [...scenario, { do: "recover" } as const]) await run.act(step);
+      } finally {
+        abort.abort();
+      }
       await running;
     }),
-    { numRuns: 150 },
+    { numRuns: RUNS },
   );
 });
-
-const byName = (a: object, b: object) => JSON.stringify(a).localeCompare(JSON.stringify(b));
