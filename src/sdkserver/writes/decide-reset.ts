@@ -1,4 +1,13 @@
-/** Rewrites a reset so that it leaves what an allocation has added: its part of a count, and its list values. */
+/**
+ * Rewrites a reset so that it leaves what an allocation has added: its part of a count, and its list values.
+ *
+ * - A count that is at least as high as the allocation left it stays as the game set it.
+ * - A lower count gets the allocation's increment, up to the count that the allocation left.
+ * - Values that `UpdateList` leaves out stay, and held seats stay held.
+ * - A capacity that is too small for them becomes the allocation's, or the smallest that fits.
+ * - A decrement or a deletion takes effect, unless the game has read a counter or a list since. The game can always delete a value
+ *   that it has appended.
+ */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { type Requested, requestedSince } from "#rules/match/requested.ts";
