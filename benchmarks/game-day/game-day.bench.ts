@@ -1,6 +1,6 @@
 /**
  * Parties play against two local clusters through the Node.js client, while the `PHASES` pass one after another. Needs Linux and a C
- * compiler. docs/performance.md has the method.
+ * compiler. benchmarks/README.md has the method.
  *
  * - `late`: the players who did not reach a game within 5 s, against all players. `late-with-room` counts those for whom a region had room:
  *   it was neither dark (running, but unreachable) nor drained, and had fewer matches than its fleet's maximum.

@@ -113,6 +113,10 @@ export const ALLOCATION_LIMITS: LimitTables = {
       `About ${count(matchIndex.MAX_ENDED_KEYS / 2)}, for up to ${time(matchIndex.ENDED_MS)}`,
     ],
     [
+      "Ended matches without a stored UID that it also remembers",
+      `${count(matchIndex.MAX_PLAIN_ENDS)}, for up to ${time(matchIndex.ENDED_MS)}`,
+    ],
+    [
       "Match IDs that a shared server remembers",
       `The first, and as many recent ones as fit in ${count(matchIds.MAX_HOSTED_LENGTH)} characters`,
     ],
