@@ -45,6 +45,9 @@ func (m *FleetManager) Create(
 	if err != nil {
 		return nil, err
 	}
+	if r.IsPrivate && s.allowsRejoin {
+		r.addMembers(sessions)
+	}
 	stored, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
@@ -85,7 +88,11 @@ func (m *FleetManager) allocate(
 	ctx context.Context, request allocator.Request, r *record, sessions []*runtime.SessionInfo, callback runtime.FmCreateCallbackFn,
 ) {
 	server, err := m.client.Allocate(ctx, request)
-	if failure, ok := errors.AsType[*allocator.Error](err); ok && (failure.Kind == allocator.ErrOutcomeUnknown || failure.Cluster != "") {
+	mayHoldServer := err == nil || mayHaveAllocated(err)
+	if err == nil {
+		err = m.store(ctx, newOpenMatch(r, sessions, server))
+	}
+	if err != nil && mayHoldServer {
 		go m.endUndelivered(ctx, request)
 	} else {
 		m.undelivered.Delete(r.ID)
@@ -103,6 +110,30 @@ func (m *FleetManager) allocate(
 	default:
 		callback(runtime.CreateError, nil, nil, nil, err)
 	}
+}
+
+func mayHaveAllocated(err error) bool {
+	failure, ok := errors.AsType[*allocator.Error](err)
+	return ok && (failure.Kind == allocator.ErrOutcomeUnknown || failure.Cluster != "")
+}
+
+// store keeps the match for the end handler, if there is one.
+func (m *FleetManager) store(ctx context.Context, match *openMatch) error {
+	ends := m.ends.Load()
+	if ends == nil {
+		return nil
+	}
+	err := ends.open.add(ctx, match)
+	if err == nil {
+		return nil
+	}
+	// The write may have taken effect.
+	go func() {
+		if err := ends.open.remove(ctx, match.ID); err != nil {
+			m.logger.Warn("Stadion: the end handler may get match %s, whose players were never told of it: %v", match.ID, err)
+		}
+	}()
+	return fmt.Errorf("cannot write match %s to Nakama's storage: %w", match.ID, err)
 }
 
 // matchOf has only what an instance shows.
@@ -134,7 +165,8 @@ func ticketsOf(request allocator.Request) []string {
 	return request.Seats.Players
 }
 
-// endUndelivered ends a match whose allocation had an unknown outcome. It repeats that while the allocation may still arrive.
+// endUndelivered ends a match that could not be stored, or whose allocation had an unknown outcome.
+// It repeats that while the allocation may still arrive.
 func (m *FleetManager) endUndelivered(ctx context.Context, request allocator.Request) {
 	defer m.undelivered.Delete(request.MatchID)
 	lastArrival := time.Now().Add(request.Wait + lateAllocation)

@@ -19,6 +19,8 @@ func AllowPrivate(ctx context.Context) context.Context {
 
 // Join returns the address of a match that Create made. If the match has seats, it holds one for each user, or none.
 // It is safe to repeat, and fails with ErrFull, ErrNotJoinable, ErrEnded, ErrNotFound or ErrPrivate. metadata must be empty.
+//
+// A private match needs AllowPrivate. With STADION_REJOIN, it also accepts one or more of the users that Create was given.
 func (m *FleetManager) Join(ctx context.Context, id string, userIds []string, metadata map[string]string) (*runtime.JoinInfo, error) {
 	if len(metadata) > 0 {
 		return nil, fmt.Errorf("%w: Join cannot pass metadata to the game", errors.ErrUnsupported)
@@ -27,8 +29,8 @@ func (m *FleetManager) Join(ctx context.Context, id string, userIds []string, me
 	switch {
 	case err != nil:
 		return nil, err
-	case r.IsPrivate && ctx.Value(allowPrivateKey{}) == nil:
-		return nil, fmt.Errorf("%w: joining match %s needs AllowPrivate", ErrPrivate, id)
+	case r.IsPrivate && ctx.Value(allowPrivateKey{}) == nil && !(m.settings.allowsRejoin && r.hasMembers(userIds)):
+		return nil, fmt.Errorf("%w: joining match %s needs AllowPrivate, or STADION_REJOIN and only users of its Create", ErrPrivate, id)
 	case r.HasSeats && !m.settings.hasSeats:
 		return nil, invalid("match %s has seats, but this Nakama node lacks STADION_SEATS", id)
 	case r.HasSeats && len(userIds) == 0:

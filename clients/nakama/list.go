@@ -20,15 +20,19 @@ const (
 	maxPages      = 10
 	maxQueryBytes = 4096
 	freeSeatsTerm = "free>="
+	// notDrainingTerm has no "=", because "draining" can be a key in STADION_LABELS.
+	notDrainingTerm = "!draining"
 )
 
 type search struct {
-	labels    map[string]string
-	freeSeats int
+	labels        map[string]string
+	freeSeats     int
+	skipsDraining bool
 }
 
 // List returns up to limit public matches that Create made, or 100 if limit is 0. Any page can be shorter, and the last has an empty cursor.
 // The query has terms that must all hold, as in "mode=ctf free>=2". Each key must be in STADION_LABELS, and "free" needs STADION_SEATS.
+// "free" leaves out the draining matches that take no new players, and the term "!draining" leaves out all of them.
 func (m *FleetManager) List(ctx context.Context, query string, limit int, cursor string) ([]*runtime.InstanceInfo, string, error) {
 	wanted, err := m.settings.parseQuery(query)
 	if err != nil {
@@ -53,7 +57,7 @@ func (m *FleetManager) List(ctx context.Context, query string, limit int, cursor
 			m.logger.Warn("Stadion: a list lacks the matches of %s", strings.Join(page.Unreachable, ", "))
 		}
 		for _, match := range page.Matches {
-			if r := recordOf(match); r != nil && wanted.accepts(r) && !m.isUndelivered(r.ID) {
+			if r := recordOf(match); r != nil && wanted.accepts(match, r) && !m.isUndelivered(r.ID) {
 				instances = append(instances, r.instance(match))
 			}
 		}
@@ -64,7 +68,10 @@ func (m *FleetManager) List(ctx context.Context, query string, limit int, cursor
 	return instances, cursor, nil
 }
 
-func (s search) accepts(r *record) bool {
+func (s search) accepts(match *allocator.Match, r *record) bool {
+	if s.skipsDraining && match.Draining {
+		return false
+	}
 	for key, value := range s.labels {
 		if r.Labels[key] != value {
 			return false
@@ -84,6 +91,8 @@ func (s settings) parseQuery(query string) (search, error) {
 		number, isFreeSeats := strings.CutPrefix(term, freeSeatsTerm)
 		count, err := strconv.Atoi(number)
 		switch {
+		case term == notDrainingTerm:
+			wanted.skipsDraining = true
 		case isFreeSeats && !s.hasSeats:
 			return search{}, invalid("query term %.80q needs STADION_SEATS", term)
 		case isFreeSeats && (err != nil || count < 1 || count > maxPlayersLimit):
@@ -91,7 +100,7 @@ func (s settings) parseQuery(query string) (search, error) {
 		case isFreeSeats:
 			wanted.freeSeats = max(wanted.freeSeats, count)
 		case !hasValue:
-			return search{}, invalid("query term %.80q must be KEY=VALUE or %sNUMBER", term, freeSeatsTerm)
+			return search{}, invalid("query term %.80q must be KEY=VALUE, %sNUMBER or %s", term, freeSeatsTerm, notDrainingTerm)
 		case !slices.Contains(s.labels, key):
 			return search{}, invalid("query term %.80q needs its key in STADION_LABELS, which has %q", term, s.labels)
 		case !labelValue.MatchString(value):

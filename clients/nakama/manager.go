@@ -4,7 +4,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	return initializer.RegisterFleetManager(manager)
+//	return manager.Register(initializer)
 //
 // An instance is a match, and its ID is the match ID. Every call asks Stadion, so all Nakama nodes see the same matches.
 package nakama
@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/heroiclabs/nakama-common/runtime"
 	"stadion.dev/allocator"
@@ -31,7 +32,7 @@ var (
 	ErrFull = errors.New("match full")
 	// ErrNotJoinable means that the match runs, but takes no players now.
 	ErrNotJoinable = errors.New("match not joinable")
-	// ErrPrivate means that the match is private, and that the context is not from AllowPrivate.
+	// ErrPrivate means that the match is private, and that neither AllowPrivate nor STADION_REJOIN admits the users.
 	ErrPrivate = errors.New("match private")
 )
 
@@ -42,9 +43,9 @@ type FleetManager struct {
 	logger   runtime.Logger
 	// undelivered has the IDs of the matches that this node is creating, or may yet end. No player is sent to them.
 	undelivered sync.Map
+	// ends is nil without a handler.
+	ends atomic.Pointer[endWatcher]
 }
-
-var _ runtime.FleetManagerInitializer = (*FleetManager)(nil)
 
 // NewFleetManager takes the context and logger of InitModule, and reads the STADION_ settings of Nakama's runtime environment.
 // It fails if one is malformed. One that Stadion refuses is only logged, so that the rest of Nakama still starts.
@@ -65,9 +66,6 @@ func NewFleetManager(ctx context.Context, logger runtime.Logger) (*FleetManager,
 	return m, nil
 }
 
-// Init is called by RegisterFleetManager. The handler is not needed, because a callback runs on the node that called Create.
-func (m *FleetManager) Init(runtime.NakamaModule, runtime.FmCallbackHandler) error { return nil }
-
 // Get returns a match that Create made, even a private one. It fails with ErrEnded or ErrNotFound.
 func (m *FleetManager) Get(ctx context.Context, id string) (*runtime.InstanceInfo, error) {
 	match, r, err := m.find(ctx, id)
@@ -82,7 +80,8 @@ func (m *FleetManager) Update(context.Context, string, int, map[string]any) erro
 	return fmt.Errorf("%w: a match's metadata is fixed by Create, and its player count comes from its server", errors.ErrUnsupported)
 }
 
-// Delete ends a match that Create made, even if it has players. It also succeeds if the match has ended.
+// Delete ends a match that Create made, even if it has players. It also succeeds if the match has ended,
+// but fails with ErrNotFound once Stadion has forgotten that end.
 func (m *FleetManager) Delete(ctx context.Context, id string) error {
 	_, _, err := m.find(ctx, id)
 	if errors.Is(err, ErrEnded) {

@@ -2,6 +2,7 @@ package nakama
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -44,6 +45,8 @@ type record struct {
 	HasSeats  bool              `json:"seats,omitempty"`
 	Labels    map[string]string `json:"labels,omitempty"`
 	Metadata  json.RawMessage   `json:"metadata"`
+	// Members has a hash for each user of Create, if the match is private and STADION_REJOIN is on.
+	Members []string `json:"members,omitempty"`
 }
 
 // newRecord copies the metadata, without the launch parameters.
@@ -77,6 +80,24 @@ func newRecord(s settings, metadata map[string]any) (*record, error) {
 		r.Labels[key] = text
 	}
 	return r, nil
+}
+
+// memberHash differs in each match, so that a reader of the servers cannot follow a user whose ID they do not know.
+func (r *record) memberHash(user string) string {
+	hash := sha256.Sum256([]byte(r.ID + "." + user))
+	return hex.EncodeToString(hash[:16])
+}
+
+func (r *record) addMembers(sessions []*runtime.SessionInfo) {
+	for _, session := range sessions {
+		r.Members = append(r.Members, r.memberHash(session.UserId))
+	}
+}
+
+// hasMembers is false without users, because a Join returns the address even then.
+func (r *record) hasMembers(users []string) bool {
+	isStranger := func(user string) bool { return !slices.Contains(r.Members, r.memberHash(user)) }
+	return len(users) > 0 && !slices.ContainsFunc(users, isStranger)
 }
 
 // serverLabels has every declared key, even without a value, to overwrite those of the server's last match.

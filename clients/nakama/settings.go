@@ -39,6 +39,8 @@ type settings struct {
 	isMultiCluster          bool
 	hasSeats                bool
 	ticketSecret            string
+	// allowsRejoin lets the users of Create join their private match.
+	allowsRejoin bool
 }
 
 // environment collects every problem, so that one start shows them all.
@@ -94,6 +96,7 @@ func readSettings(values map[string]string) (settings, error) {
 		isMultiCluster: e.flag("STADION_MULTI_CLUSTER"),
 		hasSeats:       e.flag("STADION_SEATS"),
 		ticketSecret:   e.text("STADION_TICKET_SECRET"),
+		allowsRejoin:   e.flag("STADION_REJOIN"),
 	}
 	e.require(s.client.URLs[0] != "", "STADION_URL is required in Nakama's runtime.env")
 	e.require(!strings.Contains(s.client.URLs[0], ","), "STADION_URL must be one URL")
