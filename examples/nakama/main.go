@@ -1,4 +1,5 @@
 // A Nakama plugin that gives matched players a server of examples/lobby. Others can list the matches, and join one.
+// A dropped player can return, and the players of a match that was cut off get a coin.
 // docs/guides/nakama.md walks through it.
 package main
 
@@ -32,23 +33,29 @@ const (
 )
 
 // InitModule is the entry point that Nakama calls.
-func InitModule(ctx context.Context, logger runtime.Logger, _ *sql.DB, _ runtime.NakamaModule, initializer runtime.Initializer) error {
+func InitModule(ctx context.Context, logger runtime.Logger, _ *sql.DB, nk runtime.NakamaModule, initializer runtime.Initializer) error {
 	manager, err := nakama.NewFleetManager(ctx, logger)
 	if err != nil {
 		return err
 	}
 	return errors.Join(
-		initializer.RegisterFleetManager(manager),
+		manager.Register(initializer),
+		manager.OnEnd(ctx, nk, func(ctx context.Context, end nakama.End) error { return settle(ctx, logger, nk, end) }),
 		initializer.RegisterMatchmakerMatched(onMatched),
 		initializer.RegisterRpc("list_matches", listMatches),
 		initializer.RegisterRpc("join_match", joinMatch),
+		initializer.RegisterRpc("return_to_match", returnToMatch),
 	)
 }
 
 // onMatched returns at once, because Nakama matches nobody else until it has.
 func onMatched(ctx context.Context, logger runtime.Logger, _ *sql.DB, nk runtime.NakamaModule, entries []runtime.MatchmakerEntry) (string, error) {
 	var users []string
+	metadata := map[string]any{"mode": "chat"}
 	for _, entry := range entries {
+		if entry.GetProperties()["access"] == "private" {
+			metadata["private"] = true
+		}
 		users = append(users, entry.GetPresence().GetUserId())
 	}
 	// Nakama cancels the hook's context before the callback runs.
@@ -71,10 +78,11 @@ func onMatched(ctx context.Context, logger runtime.Logger, _ *sql.DB, nk runtime
 			return
 		}
 		for _, session := range sessions {
+			rememberMatch(ctx, logger, nk, session.UserId, match.Id)
 			notify(session.UserId, "match_ready", matchReady, invitation(match, session))
 		}
 	}
-	if _, err := nk.GetFleetManager().Create(ctx, maxPlayers, users, nil, map[string]any{"mode": "chat"}, onCreated); err != nil {
+	if _, err := nk.GetFleetManager().Create(ctx, maxPlayers, users, nil, metadata, onCreated); err != nil {
 		fail(err)
 	}
 	return "", nil
@@ -86,7 +94,7 @@ func invitation(match *runtime.InstanceInfo, session *runtime.SessionInfo) map[s
 	return map[string]any{"id": match.Id, "address": cmp.Or(server.DnsName, server.IpAddress), "port": server.Port, "ticket": session.SessionId}
 }
 
-// listMatches takes {"query": "free>=1", "cursor": ""}.
+// listMatches takes {"query": "free>=1 !draining", "cursor": ""}.
 func listMatches(ctx context.Context, logger runtime.Logger, _ *sql.DB, nk runtime.NakamaModule, payload string) (string, error) {
 	var request struct{ Query, Cursor string }
 	if json.Unmarshal([]byte(cmp.Or(payload, "{}")), &request) != nil {
@@ -118,6 +126,7 @@ func joinMatch(ctx context.Context, logger runtime.Logger, _ *sql.DB, nk runtime
 	if err != nil {
 		return "", refusal(logger, err)
 	}
+	rememberMatch(ctx, logger, nk, user, request.ID)
 	response, err := json.Marshal(invitation(joined.InstanceInfo, joined.SessionInfo[0]))
 	return string(response), err
 }

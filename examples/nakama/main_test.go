@@ -5,6 +5,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/heroiclabs/nakama-common/api"
 	"github.com/heroiclabs/nakama-common/runtime"
 )
 
@@ -34,6 +35,10 @@ func (b *backend) NotificationSend(ctx context.Context, user, _ string, content 
 		b.tickets[user] = content["ticket"]
 	}
 	return nil
+}
+
+func (b *backend) StorageWrite(context.Context, []*runtime.StorageWrite) ([]*api.StorageObjectAck, error) {
+	return nil, nil
 }
 
 func TestEachPlayerGetsTheirOwnTicketAfterTheHook(t *testing.T) {
