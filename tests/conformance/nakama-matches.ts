@@ -3,8 +3,13 @@ import assert from "node:assert/strict";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { allRead, Player, pair } from "./nakama-programs.ts";
 
-const GREETING = /Welcome to \S+\n/;
-const INVITATION = /Match \w+ is at \S+\n/;
+export const GREETING: RegExp = /Welcome to \S+\n/;
+const INVITATION = /Match (\S+) is at (\S+):(\d+)\n/;
+
+export async function invitationOf(player: Player): Promise<Record<"id" | "address" | "port", string>> {
+  const [, id = "", address = "", port = ""] = INVITATION.exec(await player.reads(INVITATION)) ?? [];
+  return { id, address, port };
+}
 
 /** Plays on the lobby's fleet, which is empty until `addTwoServers` is called. Every player then leaves. */
 export async function playWithSeats(addTwoServers: () => Promise<unknown>): Promise<void> {
@@ -26,7 +31,7 @@ export async function playWithSeats(addTwoServers: () => Promise<unknown>): Prom
   await first[1].reads(/hello/);
   console.log("Each pair plays on its own server");
 
-  const third = new Player("join");
+  const third = new Player(["join"]);
   const greeting = await third.reads(GREETING);
   third.say("may I join?");
   await allRead(
@@ -40,7 +45,7 @@ export async function playWithSeats(addTwoServers: () => Promise<unknown>): Prom
 /** Plays on a fleet of `simple-game-server`, without seats. */
 export async function playWithDefaults(): Promise<void> {
   const invitations = await allRead(pair(), INVITATION);
-  invitations.push(await new Player("join", "").reads(INVITATION));
+  invitations.push(await new Player(["join", ""]).reads(INVITATION));
   assert.equal(new Set(invitations).size, 1);
   for (const [player, invitation] of invitations.entries()) {
     const [, address = "", port] = /at (\S+):(\d+)/.exec(invitation) ?? [];
@@ -49,5 +54,5 @@ export async function playWithDefaults(): Promise<void> {
   console.log(`With the defaults, the game replied to three players:\n${invitations[0]}`);
 }
 
-/** An error, or a join ticket. */
-export const BAD_LOG_LINE = /"level":"error"|[\da-f-]{36}\.[\da-f]{32}/;
+export const TICKET: RegExp = /[\da-f-]{36}\.[\da-f]{32}/;
+export const BAD_LOG_LINE: RegExp = new RegExp(`"level":"error"|${TICKET.source}`);

@@ -1,8 +1,9 @@
 /** A real Nakama with its PostgreSQL, and the example's players. They need root, and a network namespace with no route to the outside. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { chmodSync, globSync, mkdirSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { Program, run } from "#tests/process-harness/program.ts";
@@ -13,8 +14,9 @@ import { Workspace } from "./workspace.ts";
 export const NAKAMA: string = process.env.NAKAMA ? resolve(process.env.NAKAMA) : "";
 
 const DATABASE = ["--database.address", "nakama@127.0.0.1:5432/postgres"];
-/** Nakama's default ports are among those of game servers. */
-const PORT = 17350;
+/** Nakama's default ports are among the default ports of game servers. */
+const PORT = Number(process.env.NAKAMA_PORT ?? 17350);
+export const NAKAMA_URL: string = `http://127.0.0.1:${PORT}`;
 
 /** The harness's own version works only inside Vitest. */
 export async function eventually(check: () => unknown): Promise<unknown> {
@@ -36,23 +38,28 @@ export async function succeed(...command: Parameters<typeof run>): Promise<strin
   return out;
 }
 
-/** Builds the example plugin, and returns its folder. Calls `skip` if Nakama could not load it. */
-export async function buildPlugin(skip: (reason: string) => void): Promise<string> {
+/** Builds a plugin, and returns its folder. Calls `skip` if Nakama could not load it. */
+export async function buildPlugin(skip: (reason: string) => void, source: string = NAKAMA_EXAMPLE): Promise<string> {
   const workspace = new Workspace(NAKAMA_ID);
   const builtWith = /go\d\S+/.exec(await workspace.run(["go", "version", NAKAMA]))?.[0];
   const installed = (await workspace.run(["go", "env", "GOVERSION"], { cwd: NAKAMA_EXAMPLE })).trim();
   if (builtWith !== installed) skip(`Nakama was built with ${builtWith}, so it cannot load a plugin of ${installed}`);
-  const plugin = workspace.path("modules", "stadion.so");
-  await workspace.run(["go", "build", "-trimpath", "-buildmode=plugin", "-o", plugin], { cwd: NAKAMA_EXAMPLE });
+  const plugin = workspace.path("plugins", basename(source), "stadion.so");
+  await workspace.run(["go", "build", "-trimpath", "-buildmode=plugin", "-o", plugin], { cwd: source });
   return dirname(plugin);
 }
 
 const withoutTelemetry = (cwd: string) => ({ env: { NAKAMA_TELEMETRY: "0" }, cwd });
 
+export function postgresProgram(name: string): string {
+  const path = onPath(name) ?? globSync(`/usr/lib/postgresql/*/bin/${name}`)[0];
+  assert(path, `PostgreSQL's ${name} was not found`);
+  return path;
+}
+
 /** Starts PostgreSQL with Nakama's schema. `folder` and its parent become searchable by all users. */
 export async function startPostgres(folder: string): Promise<Program> {
-  const initdb = onPath("initdb") ?? globSync("/usr/lib/postgresql/*/bin/initdb")[0];
-  assert(initdb, "PostgreSQL's initdb was not found");
+  const initdb = postgresProgram("initdb");
   const data = join(folder, "postgres", "data");
   mkdirSync(dirname(data));
   // PostgreSQL refuses to run as root.
@@ -81,12 +88,19 @@ export const settings = (...entries: readonly string[]): string[] =>
 /** The example's client, whose input stays open. */
 export class Player {
   output = "";
+  readonly name: string;
   readonly #child;
 
-  constructor(...args: readonly string[]) {
-    const env = { ...process.env, NAKAMA_URL: `http://127.0.0.1:${PORT}` };
+  constructor(args: readonly string[] = [], name: string = randomUUID()) {
+    this.name = name;
+    const env = { ...process.env, NAKAMA_URL, PLAYER: name };
     this.#child = spawn(process.execPath, [join(NAKAMA_EXAMPLE, "client.ts"), ...args], { env });
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.on("data", (text) => (this.output += text));
+  }
+
+  /** Starts another client for the same user. */
+  again(...args: readonly string[]): Player {
+    return new Player(args, this.name);
   }
 
   say(line: string): void {
@@ -98,8 +112,14 @@ export class Player {
     return pattern.exec(this.output)?.[0] ?? "";
   }
 
-  leave(): void {
+  /** The game keeps the seat for a while. */
+  drop(): void {
     this.#child.kill();
+  }
+
+  /** The client exits once the game has closed the connection. */
+  leave(): void {
+    this.#child.stdin.on("error", () => {}).end("/quit\n");
   }
 }
 

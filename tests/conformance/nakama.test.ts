@@ -21,8 +21,13 @@ const FLEETS = [
   fleet("empty", 0),
   fleet("pages", 4),
   fleet("claims", 2, SEATS),
-  ...["defaults", "next", "lost", "late"].map((name) => fleet(name, 1)),
-  ...["race", "panics", "late-seats", "joined"].map((name) => fleet(name, 1, SEATS)),
+  fleet("ends", 2, SEATS),
+  ...["defaults", "next", "lost", "late", "unstored", "undeleted", "refused", "rejoin", "largest"].map((name) =>
+    fleet(name, 1),
+  ),
+  ...["race", "panics", "late-seats", "joined", "rejoin-seats", "warned", "drained"].map((name) =>
+    fleet(name, 1, SEATS),
+  ),
   fleet(
     "lobby",
     1,
@@ -73,10 +78,16 @@ describe.runIf(isSelected(NAKAMA_ID))(NAKAMA_ID, () => {
       ALLOCATOR_URL: JSON.parse(await cluster.stadion("status -o json")).allocatorUrl,
       TOKEN: await token("nakama", "read,end"),
       TOKEN_WITHOUT_END: await token("reader", "read"),
+      NODE: process.execPath,
+      STADION: cluster.program,
+      STADION_DATA_DIR: cluster.dataDir,
     };
     // The launched fleet's scenario waits for its test run.
     for (const { metadata, spec } of FLEETS.slice(0, -1)) await cluster.servers(metadata.name, spec.replicas);
     const flags = ["-test.v", "-test.parallel=32", "-test.timeout=4m"];
-    expect(await workspace.run([scenarios, ...flags], { cwd: NAKAMA_DRIVER, env })).toMatch(/^--- PASS: /m);
+    for (const selection of ["-test.skip=TestDrain", "-test.run=TestDrain"])
+      expect(await workspace.run([scenarios, ...flags, selection], { cwd: NAKAMA_DRIVER, env })).toMatch(
+        /^--- PASS: /m,
+      );
   });
 });

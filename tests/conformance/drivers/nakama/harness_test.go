@@ -57,6 +57,9 @@ func (l *logger) String() string {
 	return strings.Join(l.lines, "\n")
 }
 
+// Before nakama-common 1.49, a plugin can pass the manager itself to RegisterFleetManager.
+var _ runtime.FleetManagerInitializer = (*nakama.FleetManager)(nil)
+
 // node is the fleet manager of one Nakama node.
 type node struct {
 	*nakama.FleetManager
@@ -78,7 +81,8 @@ func newNode(t *testing.T, fleet string, settings ...env) *node {
 	t.Helper()
 	n, err := start(t, fleet, settings...)
 	is(t, err, nil)
-	is(t, n.Init(nil, nil), nil)
+	// Any use of this module panics, because a node without an end handler needs no storage.
+	is(t, n.Init(struct{ runtime.NakamaModule }{}, nil), nil)
 	return n
 }
 
@@ -166,14 +170,21 @@ func hostPort(instance *runtime.InstanceInfo) string {
 	return net.JoinHostPort(instance.ConnectionInfo.IpAddress, strconv.Itoa(instance.ConnectionInfo.Port))
 }
 
-// tell sends a command to the simple game server, and returns its reply.
-func tell(t *testing.T, address, command string) string {
+// send gives the simple game server a command.
+func send(t *testing.T, address, command string) net.Conn {
 	t.Helper()
 	connection, err := net.Dial("udp", address)
 	is(t, err, nil)
+	fmt.Fprint(connection, command)
+	return connection
+}
+
+// tell also returns the reply.
+func tell(t *testing.T, address, command string) string {
+	t.Helper()
+	connection := send(t, address, command)
 	defer connection.Close()
 	connection.SetDeadline(time.Now().Add(patience))
-	fmt.Fprint(connection, command)
 	reply := make([]byte, 1024)
 	length, err := connection.Read(reply)
 	is(t, err, nil)

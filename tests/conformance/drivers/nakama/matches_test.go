@@ -144,6 +144,8 @@ func TestPagesAreFilled(t *testing.T) {
 func TestParametersReachOnlyTheGame(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, "launched", env{"STADION_WAIT_SECONDS": "60", "STADION_LOAD_SECONDS": "60"})
+	db := &database{}
+	n.hear(t.Context(), db)
 	_, results := n.begin(2, nil, metadata{"parameters": env{"PASSWORD": "hush hush"}})
 	refused := receive(t, results)
 	equal(t, refused.status, runtime.CreateError)
@@ -159,6 +161,8 @@ func TestParametersReachOnlyTheGame(t *testing.T) {
 	stored, err := otherCaller(t).GetMatch(t.Context(), allocator.MatchName{MatchID: created.instance.Id})
 	is(t, err, nil)
 	lacks(t, []any{joined, stored}, "hush")
+	equal(t, len(db.all()), 1)
+	lacks(t, db.all(), "hush", "PASSWORD")
 	server := allocate(t, allocator.Request{Fleet: "launched", Selectors: []allocator.Selector{
 		{State: allocator.Allocated, MatchLabels: env{"match": created.instance.Id}},
 	}})

@@ -75,7 +75,7 @@ func TestSeatsAcrossNodes(t *testing.T) {
 	}
 	// The game calls Ready() once it is empty.
 	for _, player := range players {
-		player.Close()
+		fmt.Fprintln(player, "/quit")
 	}
 	second.awaitEnd(match.Id)
 	is(t, errorOf(second.join(match.Id, "dee")), nakama.ErrEnded)

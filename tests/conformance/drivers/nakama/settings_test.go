@@ -41,6 +41,7 @@ func TestMalformedSettingIsNamed(t *testing.T) {
 		{"STADION_LABELS", env{"STADION_LABELS": "mode,a/b"}},
 		{"STADION_LABELS", env{"STADION_LABELS": "parameters"}},
 		{"STADION_SEATS", env{"STADION_SEATS": "yes"}},
+		{"STADION_REJOIN", env{"STADION_REJOIN": "yes"}},
 		{"STADION_SEAT is", env{"STADION_SEAT": "true"}},
 		{"STADION_TICKET_SECRET", env{"STADION_SEATS": "true"}},
 		{"STADION_TICKET_SECRET", env{"STADION_SEATS": "true", "STADION_TICKET_SECRET": secret[1:]}},
@@ -103,7 +104,7 @@ func TestWrongArgumentsAreRefused(t *testing.T) {
 		contains(t, err, each.field)
 		lacks(t, err, "hush")
 	}
-	for _, query := range []string{"mode", "mode=", "=ctf", "map=dust", "mode=a mode=b", "mode=a,b", "+value.mode:ctf", "free>=0", "free>=x", "free>1"} {
+	for _, query := range []string{"mode", "mode=", "=ctf", "map=dust", "mode=a mode=b", "mode=a,b", "+value.mode:ctf", "free>=0", "free>=x", "free>1", "!mode", "draining"} {
 		_, _, err := n.List(t.Context(), query, 10, "")
 		is(t, err, nakama.ErrInvalid)
 		contains(t, err, "query term")
