@@ -1,8 +1,15 @@
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { apiSocket } from "#local/connection.ts";
 import { createToken } from "#operations/tokens.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
 import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
+import { TIMEOUT_MS } from "./names.ts";
 
 const completion = (shell: string, line: string) => ["completion", shell, "--", ...line.split(" ")];
 
@@ -51,4 +58,20 @@ test("names come from the cluster and namespace that the line selects", async ()
     "token create lobby -n def": "default",
   }))
     expect((await startCommand(completion("bash", `--data-dir ${dataDir} ${line}`)).ended).out, line).toBe(out);
+});
+
+test("a cluster that does not respond blocks the shell only until the time limit", { tags: "linux" }, async () => {
+  countOnlyRunningTime();
+  const dataDir = mkdtempSync(join(tmpdir(), "stadion-silent-"));
+  const silent = createServer((socket) => socket.resume()).listen(apiSocket(dataDir));
+  onTestFinished(() => {
+    silent.close();
+    rmSync(dataDir, { recursive: true, force: true });
+  });
+  const { ended } = startCommand(completion("bash", `--data-dir ${dataDir} get fleet`));
+  await once(silent, "connection");
+  vi.advanceTimersByTime(TIMEOUT_MS);
+  // The clock stops here, so a later limit would never pass.
+  vi.setTimerTickMode("manual");
+  expect(await ended).toEqual({ code: 0, out: "fleetautoscalers\nfleets", err: "" });
 });
