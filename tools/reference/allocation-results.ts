@@ -11,6 +11,7 @@ import {
   statusFailure,
 } from "#allocation/failure.ts";
 import { notConfirmed } from "#allocation/keys/confirm-claim.ts";
+import { noSeats } from "#allocation/matches/join-errors.ts";
 import { refused } from "#allocation/outcome.ts";
 import { codeName, INVALID_REQUEST, toRpcFailure } from "#allocation/protocol/rpc-failure.ts";
 import { unsupported } from "#allocation/route/route-confirmation.ts";
@@ -29,8 +30,8 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
   WORLD_FULL: [["The world has no room.", UNALLOCATED]],
   WORLD_UNAVAILABLE: [["The world takes no players now.", UNALLOCATED]],
   WORLD_NOT_FOUND: [["The world does not exist.", UNALLOCATED]],
-  MATCH_FULL: [["The match has no room for the party that [joins](matches.md#join) it.", UNALLOCATED]],
-  MATCH_UNAVAILABLE: [["The match runs, but takes no players now.", UNALLOCATED]],
+  MATCH_FULL: [["The match has no room for the party that [joins](matches.md#join) it.", noSeats("MATCH_FULL", "").failure]],
+  MATCH_UNAVAILABLE: [["The match runs, but takes no players now.", noSeats("MATCH_UNAVAILABLE", "").failure]],
   CONTENTION: [["Other writers kept every matching server busy.", noServer("Contention")]],
   OVERLOADED: [
     ["The request cannot be served in time, or a [limit](limits.md#allocator) was reached.", overloaded("")],
