@@ -111,6 +111,17 @@ test.each([
   expect(freePorts(cache)).toBe(free);
 });
 
+test("a creation that may still arrive keeps its port although its repeats are rejected", async () => {
+  const errors: Error[] = [new TransportError("the connection broke")];
+  const cache = await withLateCache(createGameServerSetController, (client) => ({
+    ...client,
+    create: () => Promise.reject(errors.shift() ?? statusError("TooManyRequests", "slow down")),
+  }));
+  await createSet(cache, 1);
+  await cache.clock.advance(30_000);
+  expect(freePorts(cache)).toBe(99);
+});
+
 test("deleting a set releases the ports of its unconfirmed creations", async () => {
   const cache = await withLateCache(createGameServerSetController, (client) => ({
     ...client,

@@ -56,7 +56,8 @@ export class ServerRequests {
     avoidedNodes: readonly string[],
   ): Promise<void> {
     const { ports, recorder, random } = this.#options;
-    const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
+    const reused = this.#reusable.pop();
+    const name = reused ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
     const plain = withTestRun(gameServerFromSet(set, name), testSeconds);
     const server = restartsSlowly(set) ? transition(plain, { type: "MarkLastRun", reason: SLOW_RESTART }) : plain;
     const linked = annotated(server, REPLACES_ANNOTATION, replaced?.metadata.name);
@@ -66,8 +67,9 @@ export class ServerRequests {
     } catch (error) {
       // An earlier request may have created it. `settle` finds out.
       if (isAlreadyExists(error)) return;
-      if (isRejected(error)) ports.cancel(objectKey(wanted));
-      else this.#lost.add(name);
+      if (!isRejected(error)) this.#lost.add(name);
+      else if (reused) this.#reusable.push(reused);
+      else ports.cancel(objectKey(wanted));
       throw error;
     }
     recorder.event(set, "Normal", "SuccessfulCreate", `Created gameserver: ${name}`);
