@@ -29,6 +29,7 @@ export interface LateCache {
 export async function withLateCache(
   create: (options: FleetOptions & GameServerSetOptions) => Controller,
   wrapClient: (client: Client) => Client = (client) => client,
+  portRange = { min: 7000, max: 7099 },
 ): Promise<LateCache> {
   const clock = new FakeClock();
   const api = await openTestApi({ clock, random: () => 0.5 });
@@ -53,7 +54,7 @@ export async function withLateCache(
   const informers = createControllerInformers(client, { clock, log });
   const nodeCounts = new NodeCounts();
   nodeCounts.follow(informers);
-  const ports = new PortAllocator(portRanges({ min: 7000, max: 7099 }), { namedRanges: true });
+  const ports = new PortAllocator(portRanges(portRange), { namedRanges: true });
   ports.follow(informers);
   const recorder = new FakeEventRecorder();
   const endings = new EndingTracker({ informers, clock, log });
