@@ -1,4 +1,5 @@
 /** A fleet with the real controllers, allocator replicas whose watches can fail, and the ways in which a match ends. */
+import { onTestFinished } from "vitest";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -11,7 +12,7 @@ import { type FaultPlan, withFaults } from "#kube/testing/fault-injection.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { type MatchEvent, transition } from "#rules/match/transition.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
-import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
+import { runGroups } from "#runtime/runnable.ts";
 import { settled, withFleet } from "./arena.ts";
 import { changeObject, fleetOf, templateOf } from "./changes.ts";
 import { containerOf } from "./gameserver-rig.ts";
@@ -51,13 +52,14 @@ export async function openMatchEnds(spec: Partial<GameServer["spec"]> = {}, opti
   const replica = async (wrap: (client: Client) => Client = (same) => same) => {
     /** `VERB RESOURCE`. */
     const requests: string[] = [];
-    const faults: { plan?: FaultPlan; isCutOff?: boolean } = {};
+    const faults: { plan?: FaultPlan; isCutOff?: boolean; heldUntil?: Promise<void> } = {};
     const failing: Client = {
       ...client,
       watch: async (type, options) => {
         const batches = await client.watch(type, options);
         return (async function* () {
           for await (const batch of batches) {
+            await faults.heldUntil;
             if (faults.isCutOff) throw statusError("InternalError", "the watch has failed");
             yield batch;
           }
@@ -69,7 +71,13 @@ export async function openMatchEnds(spec: Partial<GameServer["spec"]> = {}, opti
       return faults.isCutOff && call.verb === "list" ? { type: "refuse" } : faults.plan?.(call);
     });
     const { matches, runnables } = wireAllocator({ client: counted, gates, clock, log });
-    runDuringTest(...runnables);
+    const stopping = new AbortController();
+    const running = runGroups([runnables], stopping.signal, log);
+    const stop = (): Promise<void> => {
+      stopping.abort();
+      return running;
+    };
+    onTestFinished(stop);
     await until(Promise.all(runnables.map((each) => each.ready?.())));
     await clock.advance(0);
     requests.length = 0;
@@ -79,6 +87,7 @@ export async function openMatchEnds(spec: Partial<GameServer["spec"]> = {}, opti
       call,
       requests,
       faults,
+      stop,
       get: (name: MatchName) => call("getMatch", name),
       check: (...names: MatchName[]) =>
         call("checkMatches", {
