@@ -4,8 +4,9 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { AllocatorClient, InvalidRequestError, NoServerError, UnavailableError } from "../../clients/node/src/index.ts";
 import { RetryBudget } from "../../clients/node/src/retry-budget.ts";
-import { Cluster } from "./clusters.ts";
+import { Cluster, POLL } from "./clusters.ts";
 import { serve } from "./drivers/node/commands.mjs";
+import { refusal } from "./fault-proxy.ts";
 import { testClient } from "./scenarios.ts";
 
 const SOURCE = new URL("../../clients/node/src/index.ts", import.meta.url).href;
@@ -77,6 +78,41 @@ test("a loop of ends fails once every URL has lacked the call for five minutes",
   };
   await expect(client.endedMatches(open, { onError }).next()).rejects.toMatchObject({ reason: "UNSUPPORTED" });
   expect(laterMs).toBeGreaterThanOrEqual(300_000);
+});
+
+test("a loop of ends outlasts any number of single refusals", async () => {
+  const cluster = await Cluster.open("a");
+  const endpoint = await cluster.endpoint();
+  const client = new AllocatorClient({ url: endpoint.url });
+  onTestFinished(() => client.close());
+  const result = await client.allocate({ fleet: "arena", matchId: "m" });
+  const now = performance.now.bind(performance);
+  let laterMs = 0;
+  using _later = vi.spyOn(performance, "now").mockImplementation(() => now() + laterMs);
+  // Most of each round passes at once.
+  const open = () => {
+    laterMs += 450;
+    return [result];
+  };
+  const loop = client.endedMatches(open, { onError: () => {} });
+  let heard: unknown;
+  void loop
+    .next()
+    .then(({ value }) => value, String)
+    .then((news) => (heard = news));
+  for (const fault of [
+    refusal(401, "UNAUTHENTICATED"),
+    refusal(403, "PERMISSION_DENIED"),
+    refusal(401, "UNAUTHENTICATED"),
+  ]) {
+    endpoint.faults.push(fault);
+    const posts = endpoint.posts.length + 5;
+    await expect.poll(() => heard !== undefined || endpoint.posts.length >= posts, POLL).toBe(true);
+    expect(heard).toBeUndefined();
+  }
+  await cluster.crash(result.name);
+  await expect.poll(() => heard, POLL).toMatchObject({ matchId: "m", outcome: "Failed" });
+  await loop.return();
 });
 
 test("an undefined label is left out, unless it would name a running match", async () => {

@@ -13,6 +13,7 @@ import {
   requestOf,
   serverOf,
 } from "#tests/controller-harness/allocation.ts";
+import { editServer } from "#tests/controller-harness/matches.ts";
 import { SHUTTING_DOWN } from "../failure.ts";
 import type { EngineOptions } from "../write/engine.ts";
 
@@ -208,6 +209,25 @@ describe("the abandoned label", () => {
     await world.clock.advance(1000);
     expect((await world.get("s-000")).metadata.labels).not.toHaveProperty([ABANDONED_LABEL]);
   });
+
+  test.each(["stays", "leaves", "leaves and repeats"])(
+    "depends only on the caller of the current match, after a caller that %s",
+    async (earlier) => {
+      const { world, call, abandoned } = await slowApi(1, 100);
+      const callers = [earlier, "leaves", earlier, "stays", earlier, "leaves and repeats"];
+      for (const [match, caller] of callers.entries()) {
+        const spec = { idempotencyKey: `match-${match}` };
+        await world.until(call(caller === "stays" ? 5000 : 50, false, spec));
+        await world.clock.advance(1000);
+        if (caller === "leaves and repeats") await world.until(call(5000, false, spec));
+        await world.clock.advance(1000);
+        const { status } = await world.get("s-000");
+        expect([match, status?.state, await abandoned()]).toEqual([match, "Allocated", Number(caller === "leaves")]);
+        await editServer(world.api.client, "s-000", { state: "Ready" });
+        await world.settle();
+      }
+    },
+  );
 
   test.each([20, 1000])("is removed when another replica replays the key after %i ms", async (ms) => {
     const { world, call, abandoned, counts } = await slowApi(2, 100);

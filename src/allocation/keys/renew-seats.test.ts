@@ -29,6 +29,7 @@ async function open(fields: GameServerAllocationSpec = KEYED, call: object = cal
     get: () => world.get(name),
     faults: other.faults,
     retry: (from = call, more = {}) => other.allocate({ ...request, ...more }, from),
+    join: (player: string) => allocate({ ...JOIN, lists: { players: { addValues: [player], holdSeconds: 30 } } }),
     confirm: () => edit(name, {}, { [CLAIMED_ANNOTATION]: "true" }),
     leaveOnly: (values: string[], expired: number) => edit(name, ...withoutHolds(values, expired)),
   };
@@ -44,6 +45,24 @@ test("a retry restarts a hold, unless it has only just begun", async () => {
   const { holds } = readMatch(await get());
   expect(holds).toMatchObject([{ values: ["ana", "ben"], seconds: 30 }]);
   expect(holds[0]?.id).not.toBe(readMatch(first).holds[0]?.id);
+});
+
+test.each([
+  [0, 22_000, true],
+  [11_000, 11_000, true],
+  [22_000, 0, true],
+  [0, 0, false],
+])("a hold's age is its own, if another player joins after %i ms and the retry follows after %i ms", async (...row) => {
+  const [joinMs, retryMs, isRestarted] = row;
+  const { name, get, retry, join, clock } = await open();
+  const holdOfParty = async () => readMatch(await get()).holds.find(({ values }) => values.includes("ana"));
+  const first = await holdOfParty();
+  await clock.advance(joinMs);
+  expect(await join("zoe")).toMatchObject({ gameServerName: name });
+  await clock.advance(retryMs);
+  await retry();
+  const hold = await holdOfParty();
+  expect([hold?.values, hold?.id !== first?.id]).toEqual([["ana", "ben"], isRestarted]);
 });
 
 test.each([

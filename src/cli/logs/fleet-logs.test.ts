@@ -1,8 +1,12 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { notFound } from "#api/meta/status.ts";
+import { aborted } from "#runtime/runnable.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import type { LogContext } from "./copy-log.ts";
+import { MAX_FOLLOWED, printFleetLogs } from "./fleet-logs.ts";
 
 async function openFleet() {
   const cli = await openCommandLine({
@@ -68,4 +72,43 @@ test("logs fleet/NAME --follow adds servers that start later", async () => {
   await expect.poll(() => running.out, { timeout: 5000 }).toEqual(["[a] live", "[b] live"]);
   running.ctrlC();
   expect(await running.ended).toMatchObject({ code: 0, err: "" });
+});
+
+test("logs fleet/NAME --follow stays at its limit of logs, and adds a waiting server whenever one ends", async () => {
+  const names = Array.from({ length: MAX_FOLLOWED + 3 }, (_, position) => `s-${position}`);
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  const interrupted = aborted(signal);
+  /** Ends each log that is open. */
+  const ends: (() => void)[] = [];
+  const out: string[] = [];
+  const client = {
+    get: async () => fleetManifest("arena", 0),
+    list: async () => ({ metadata: { resourceVersion: "1" }, items: names.map((name) => gameServer(name)) }),
+    watch: () => interrupted.then(() => []),
+  };
+  const text = async () =>
+    (async function* () {
+      yield Buffer.from("live\n");
+      await Promise.race([new Promise<void>((end) => ends.push(end)), interrupted]);
+    })();
+  const context = {
+    connection: { client, transport: { text } },
+    session: {
+      agent: { endedPods: async () => [] },
+      terminal: { out: (line: string) => out.push(line), err: () => {} },
+    },
+    options: { namespace: "default", follow: true },
+    outage: { over: () => {} },
+    signal,
+  };
+  const running = printFleetLogs(context as unknown as LogContext, "arena");
+  for (let ended = 0; ended <= 3; ended++) {
+    await nextTurn();
+    expect([out.length, ends.length]).toEqual([MAX_FOLLOWED + ended, MAX_FOLLOWED]);
+    ends.shift()?.();
+  }
+  interrupt.abort();
+  await running;
+  expect(out.toSorted()).toEqual(names.map((name) => `[${name}] live`).toSorted());
 });

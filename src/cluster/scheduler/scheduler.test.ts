@@ -115,6 +115,24 @@ describe("the scheduler", () => {
     expect(await nodeOf("p")).toBe("a");
   });
 
+  test.each([
+    ["was bound", pod("p", 7001)],
+    ["waited for a port", pod("p", 7000)],
+    ["matched no node", pod("p", 7001, { nodeSelector: { zone: "none" } })],
+  ])("binds a pod at once, although a deleted pod of the same name %s", async (_, earlier) => {
+    const { client, advanceTime, addNode, nodeOf } = await startCluster();
+    await addNode("a");
+    for (const each of [pod("other", 7000), earlier]) {
+      await client.create(PODS, each);
+      await advanceTime();
+    }
+    await client.delete(PODS, "default", "p", { gracePeriodSeconds: 0 });
+    await advanceTime();
+    await client.create(PODS, pod("p", 7001));
+    await advanceTime();
+    expect(await nodeOf("p")).toBe("a");
+  });
+
   test("ignores pods of other schedulers and pods that are already assigned", async () => {
     const { client, advanceTime, addNode, nodeOf, recorder } = await startCluster();
     await addNode("a");

@@ -184,6 +184,22 @@ test.each([
   expect(await outcome()).toBe(reason);
 });
 
+test("in every match, an acknowledged Ready() has the full 30 s after the limit to be written", async () => {
+  const rig = await withServer({ maxAllocatedSeconds: 5 }, "in a fleet");
+  const { world, faults, pass, call, outcome } = rig;
+  const sdk = await rig.startSdkServer();
+  await call(sdk.ready());
+  await pass(1);
+  for (let match = 1; match <= 3; match++) {
+    expect(await world.allocate("arena")).toMatchObject({ state: "Allocated" });
+    await pass(2);
+    faults.sdk = { type: "delay", until: world.clock.sleep(28_000) };
+    await call(sdk.ready());
+    await pass(30);
+    expect([match, await outcome()]).toEqual([match, "Ready"]);
+  }
+});
+
 test("allocations of a shared server, which remove the check, do not postpone its limit", async () => {
   const { world, pass, outcome } = await withServer({ maxAllocatedSeconds: 20 }, "in a fleet");
   world.nodes.gamesBecomeReady = true;

@@ -1,6 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import type { Node } from "#api/core/node.ts";
+import type { InformerHandler } from "../runtime/informer.ts";
 import { NodeCounts } from "./node-counts.ts";
 
 const server = (uid: string, nodeName: string, state: GameServerState, resourceVersion?: string): GameServer => ({
@@ -107,4 +109,59 @@ describe("NodeCounts", () => {
       }),
     );
   });
+});
+
+/** One node and its servers, as the informers report them. */
+function followNode() {
+  const view = new NodeCounts();
+  let nodes: InformerHandler<Node> = {};
+  const addHandler = (handler: InformerHandler<Node>) => {
+    nodes = handler;
+  };
+  view.follow({ gameServers: { addHandler: () => {} }, nodes: { addHandler } } as never);
+  const servers: GameServer[] = [];
+  let node: Node | undefined;
+  let serial = 0;
+  const register = (unschedulable: boolean) => {
+    const old = node;
+    node = { apiVersion: "v1", kind: "Node", metadata: { name: "n1" }, spec: { unschedulable } };
+    if (old) nodes.update?.(node, old);
+    else nodes.add?.(node);
+  };
+  const events = {
+    uncordon: () => register(false),
+    cordon: () => register(true),
+    deleteNode: () => {
+      if (node) nodes.delete?.(node);
+      node = undefined;
+    },
+    addServer: () => {
+      if (!node) return;
+      const added = server(String(serial++), "n1", "Ready");
+      servers.push(added);
+      view.add(added);
+    },
+    deleteServer: () => {
+      const gone = servers.shift();
+      if (gone) view.delete(gone);
+    },
+  };
+  const check = () => {
+    if (node) expect(view.availabilityOf("n1")).toBe(node.spec?.unschedulable ? "Cordoned" : "Available");
+    else if (servers.length > 0) expect(view.availabilityOf("n1")).toBe("Unavailable");
+  };
+  return { events, check };
+}
+
+test("a node's availability follows its latest version, and a deleted node's servers are unavailable", () => {
+  const event = fc.constantFrom("uncordon", "cordon", "deleteNode", "addServer", "deleteServer");
+  fc.assert(
+    fc.property(fc.array(event, { minLength: 20, maxLength: 30 }), (names) => {
+      const { events, check } = followNode();
+      for (const name of names) {
+        events[name]();
+        check();
+      }
+    }),
+  );
 });

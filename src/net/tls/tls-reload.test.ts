@@ -1,4 +1,4 @@
-import { X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,8 +8,10 @@ import { type Logger, silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { loadClientAuthorities } from "./client-authorities.ts";
+import type { KeyAndCertificate } from "./self-signed.ts";
 import { createAuthority } from "./tls-authority.ts";
 import { CertificateError, type CertificateFiles, loadCertificate } from "./tls-reload.ts";
+import { createCertificate } from "./x509.ts";
 
 const clock = systemClock;
 const authority = await createAuthority({ commonName: "test", clock });
@@ -36,9 +38,23 @@ async function reloading(files: CertificateFiles, log: Logger = silentLogger) {
   return certificate;
 }
 
-test("a renewed key pair is passed to onChange listeners", async () => {
+test.each<[string, (old: KeyAndCertificate) => Promise<KeyAndCertificate>]>([
+  ["a new key", () => issue("second")],
+  [
+    "the same key",
+    async ({ key }) => {
+      const request = { profile: "leaf", subject: { commonName: "second" }, issuedAt: clock.now() } as const;
+      return { key, certificate: (await createCertificate({ ...request, key: createPrivateKey(key) })).certificate };
+    },
+  ],
+  [
+    "a longer chain",
+    async ({ key, certificate }) => ({ key, certificate: `${certificate}\n${authority.certificate}` }),
+  ],
+])("a certificate that is renewed with %s is passed to onChange listeners", async (_, renew) => {
   const files = filesIn(folder());
-  const [first, second] = [await issue("first"), await issue("second")];
+  const first = await issue("first");
+  const second = await renew(first);
   writeFileSync(files.certFile, first.certificate);
   writeFileSync(files.keyFile, first.key);
   const certificate = await reloading(files);
