@@ -12,6 +12,7 @@ import { ENDS, SLOW_ENDS } from "./scenarios/ends.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { JOINS, SLOW_JOINS } from "./scenarios/joins.ts";
 import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
+import { testLongLoop } from "./scenarios/long-loop.ts";
 import { MATCH_CALLS, SLOW_MATCH_CALLS } from "./scenarios/match-calls.ts";
 import { MATCHES } from "./scenarios/matches.ts";
 import { OUTAGES } from "./scenarios/outages.ts";
@@ -27,10 +28,12 @@ export type Scenarios = Readonly<Record<string, (open: (options: ClientOptions) 
  * With `serve`, the others run the client in this process, where a busy machine cannot make its requests time out.
  */
 export function testClient(build: () => Promise<Command>, slowTags: readonly string[] = [], serve?: Serve): void {
+  let command: Command;
   let driver: Driver;
   let nearby: Driver | undefined;
   beforeAll(async () => {
-    driver = new Driver(await build());
+    command = await build();
+    driver = new Driver(command);
     nearby = serve && new Driver(serve);
   }, BUILD_TIMEOUT_MS);
   afterAll(() => Promise.all([driver?.close(), nearby?.close()]));
@@ -69,4 +72,6 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...OUTAGES,
   }))
     test(name, { tags: [...slowTags] }, () => scenario(openIn(driver)));
+  // A client in this process can be tested with a fake clock instead.
+  if (!serve) testLongLoop(() => command, slowTags);
 }

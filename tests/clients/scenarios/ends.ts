@@ -188,6 +188,14 @@ export const SLOW_ENDS: Scenarios = {
     expect(lookups().filter(({ body }) => body.matchId || body.fleet || body.world)).toEqual([]);
   },
 
+  async "forgotten matches are looked up ten at a time, until each has its end"(open) {
+    const endpoint = await (await Cluster.open()).endpoint();
+    const results = names(25).map((matchId, at) => ({ ...FORGOTTEN, matchId, matchUid: `${FORGOTTEN.matchUid}${at}` }));
+    const loop = (await open({ url: endpoint.url })).endedMatches(results);
+    await hears(loop, ...results.map(({ matchId }) => `${matchId} Unknown`).sort());
+    expect(postsTo(endpoint, "get").length).toBeLessThanOrEqual(10 * postsTo(endpoint, "check").length);
+  },
+
   async "an end keeps its outcome when an earlier lookup responds between two rounds"(open) {
     const endpoint = await (await Cluster.open()).endpoint();
     const lookup = Promise.withResolvers<void>();

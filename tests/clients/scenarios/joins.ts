@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import { readMatch } from "#rules/match/read.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Cluster, POLL } from "../clusters.ts";
-import { type FaultProxy, refusal } from "../fault-proxy.ts";
+import { type Fault, type FaultProxy, refusal, success } from "../fault-proxy.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const match = { fleet: "arena", matchId: "m" };
@@ -15,6 +15,11 @@ const UNKNOWN = { kind: "OutcomeUnknown" };
 const LOADING = refusal(429, "MATCH_UNAVAILABLE", { state: "Loading" });
 
 const joinsAt = ({ posts }: FaultProxy) => posts.filter(({ url }) => url === "/matches/join").map(({ body }) => body);
+
+/** The next lookup at each endpoint finds no server, as just before an allocation. A join by ID then asks them in turn. */
+function missNextLookup(...endpoints: readonly FaultProxy[]): void {
+  for (const { lookupFaults } of endpoints) lookupFaults.push(success({ state: "Ended", servers: [] }));
+}
 
 export const JOINS: Scenarios = {
   async "a party joins a match by any of its names, with all its seats or none, and confirms nothing"(open) {
@@ -177,6 +182,47 @@ export const SLOW_JOINS: Scenarios = {
     first.always = second.always = "lost";
     await expect(client.joinMatch(match, ANA, { timeoutMs: 3000 })).rejects.toMatchObject(UNKNOWN);
     expect([...(await near.players("near")), ...(await far.players("far"))]).toEqual(["ana"]);
+  },
+
+  async "a join whose lookup finds nothing stays at the endpoint that may hold its seats"(open) {
+    const [near, far] = [await Cluster.open("near"), await Cluster.open("far")];
+    const [first, second] = [await near.endpoint(), await far.endpoint()];
+    for (const { url } of [second, first]) await (await open({ url })).allocate(match);
+    const joinAfter = async (...faults: Fault[]) => {
+      missNextLookup(first, second);
+      first.faults.push(...faults);
+      return (await open({ url: [first.url, second.url] })).joinMatch(match, ANA, PATIENT);
+    };
+    const unavailable = refusal(503, "UNAVAILABLE");
+    expect(await joinAfter("lost", "lost")).toMatchObject({ name: "near" });
+    expect(await joinAfter("lost", unavailable, unavailable)).toMatchObject({ name: "near" });
+    await expect(joinAfter("lost", refusal(403, "PERMISSION_DENIED"))).rejects.toMatchObject(UNKNOWN);
+    expect([await near.players("near"), joinsAt(second)]).toEqual([["ana"], []]);
+    // Only a lost request keeps it there.
+    expect(await joinAfter(unavailable)).toMatchObject({ name: "far" });
+  },
+
+  async "a join leaves the endpoint that lost its response once that does not have the match"(open) {
+    const [first, second] = [await (await Cluster.open()).endpoint(), await (await Cluster.open("far")).endpoint()];
+    const joinAfter = async (...faults: Fault[]) => {
+      missNextLookup(first, second);
+      first.faults.push(...faults);
+      return (await open({ url: [first.url, second.url] })).joinMatch(match, ANA, PATIENT);
+    };
+    await expect(joinAfter("lost")).rejects.toMatchObject({ kind: "MatchNotFound" });
+    await (await open({ url: second.url })).allocate(match);
+    expect(await joinAfter("lost")).toMatchObject({ name: "far" });
+    expect(await joinAfter("lost", "lost")).toMatchObject({ name: "far" });
+  },
+
+  async "a join by ID stops looking when it finds a server again that has refused it as ended"(open) {
+    const [near, far] = [await Cluster.open("near"), await Cluster.open()];
+    const [first, second] = [await near.endpoint(), await far.endpoint()];
+    await (await open({ url: first.url })).allocate(match);
+    first.always = refusal(400, "SERVER_ENDED");
+    const client = await open({ url: [first.url, second.url] });
+    await expect(client.joinMatch(match, ANA, PATIENT)).rejects.toMatchObject(ENDED);
+    expect([joinsAt(first), joinsAt(second)]).toMatchObject([[{ gameServerName: "near" }], []]);
   },
 
   async "a silent URL keeps nobody from a match elsewhere, and its own matches are not called unknown"(open) {
