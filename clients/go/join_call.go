@@ -35,7 +35,7 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 	fields["players"], fields["list"], fields["holdSeconds"] = seats.Players, seats.list(), seats.holdSeconds()
 	q = q.with(fields, nil)
 	if !q.asksAll() {
-		return c.joinInTurn(ctx, q)
+		return c.newJoinCall(q).run(ctx)
 	}
 	// Separate clusters do not know each other's servers, and each would seat the players on its own.
 	lookup, refusals := q, map[string]error{}
@@ -50,7 +50,7 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 		})
 		// Only a join tells an ended match from an unknown one, and from one in a silent cluster behind a URL.
 		if at < 0 {
-			return c.joinInTurn(ctx, q)
+			return c.newJoinCall(q).run(ctx)
 		}
 		matchUID := found.Servers[at].MatchUID
 		if refusals[matchUID] != nil {
@@ -59,7 +59,7 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 		fields["gameServerName"], fields["matchUid"] = found.GameServerName, matchUID
 		exact := q.with(fields, nil)
 		exact.isExact, exact.endpoints = true, []*endpoint{found.source}
-		a, err := c.joinInTurn(ctx, exact)
+		a, err := c.newJoinCall(exact).run(ctx)
 		// The server may just have been replaced.
 		if !errors.Is(err, ErrServerEnded) && !errors.Is(err, ErrMatchNotFound) {
 			return a, err
@@ -68,64 +68,59 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 	}
 }
 
-// joinCall asks one endpoint at a time, so that no two clusters hold the seats.
+// joinCall owns the requests and the waits of one join. It asks one endpoint at a time, and only one that its state allows.
+// It records every lost request there, so that no two clusters hold the seats. It fails with that state's error.
 type joinCall struct {
 	question
+	state  *joinState
+	budget *retryBudget
+	// isFair says that the join has enough time for a failure to count against its endpoint.
 	isFair bool
-	// open has the endpoints that are worth another attempt, and unknown those where the seats may be held.
-	open              []*endpoint
-	failures, unknown map[*endpoint]*Error
 }
 
-func (c *Client) joinInTurn(ctx context.Context, q question) (*answer, error) {
-	j := joinCall{q, time.Until(q.deadline) >= fairTimeout, slices.Clone(q.endpoints), map[*endpoint]*Error{}, map[*endpoint]*Error{}}
-	for round := 0; len(j.queue()) > 0; round++ {
-		if round > 0 && !c.matchBudget.pause(ctx, round, j.queue(), j.failures, q.deadline) {
+func (c *Client) newJoinCall(q question) *joinCall {
+	return &joinCall{question: q, state: newJoinState(q), budget: c.matchBudget, isFair: time.Until(q.deadline) >= fairTimeout}
+}
+
+func (j *joinCall) run(ctx context.Context) (*answer, error) {
+	for round := 0; len(j.state.candidates()) > 0; round++ {
+		if round > 0 && !j.budget.pause(ctx, round, j.state.candidates(), j.state.errors, j.deadline) {
 			break
 		}
-		for _, e := range q.endpoints {
+		for _, e := range j.endpoints {
 			e.recheck()
 		}
-		for _, e := range j.queue() {
-			if !slices.Contains(j.queue(), e) {
+		for _, e := range j.state.candidates() {
+			// An earlier reply in this round may have ruled it out.
+			if !j.state.mayAsk(e) {
 				continue
 			}
 			a, err := j.attempt(ctx, e, round)
 			if err == nil {
-				c.matchBudget.earn()
+				j.budget.earn()
 				return a, nil
 			}
-			if final := j.note(e, err); final != nil || isCanceled(ctx) {
-				return nil, withContext(ctx, cmp.Or(final, err))
+			j.state.record(e, err)
+			if isCanceled(ctx) {
+				return nil, context.Canceled
 			}
 		}
 	}
-	refusal := cmp.Or(q.first(j.failures, doubts...), q.first(j.failures, ErrMatchNotFound), j.failures[q.endpoints[0]])
-	return nil, withContext(ctx, j.unlessUnknown(refusal))
+	return nil, withContext(ctx, j.state.failure())
 }
 
 func (j *joinCall) remaining() time.Duration { return max(time.Millisecond, time.Until(j.deadline)) }
 
-// queue stays at a cluster that may hold the seats, if another could have a second server for the ID.
-func (j *joinCall) queue() []*endpoint {
-	stays := len(j.unknown) > 0 && j.asksAll()
-	queue := preferring(j.open, func(e *endpoint) bool { return !e.isDown() })
-	return slices.DeleteFunc(queue, func(e *endpoint) bool { return stays && j.unknown[e] == nil })
-}
-
 // attempt repeats the request while the match loads, and once if its connection may have been stale.
 func (j *joinCall) attempt(ctx context.Context, e *endpoint, round int) (*answer, *Error) {
 	limit := j.remaining()
-	if isLastChance := round > 0 && len(j.queue()) == 1; !isLastChance {
+	if isLastChance := round > 0 && len(j.state.candidates()) == 1; !isLastChance {
 		limit = min(limit/2, firstAttempt<<min(round, 16))
 	}
 	for hasRepeated := false; ; {
 		started := time.Now()
 		a, err := j.send(ctx, e, limit)
 		elapsed := time.Since(started)
-		if err.is(ErrOutcomeUnknown) {
-			j.unknown[e] = err
-		}
 		switch {
 		case err == nil || isCanceled(ctx):
 			return a, err
@@ -133,6 +128,7 @@ func (j *joinCall) attempt(ctx context.Context, e *endpoint, round int) (*answer
 			time.Sleep(minLoadRepeat - elapsed)
 			limit = min(j.remaining(), firstAttempt)
 		case err.is(ErrOutcomeUnknown) && !hasRepeated && elapsed < limit/2:
+			j.state.record(e, err)
 			hasRepeated, limit = true, min(j.remaining(), limit)
 		default:
 			if err.isUnreachable() && j.isFair {
@@ -141,27 +137,4 @@ func (j *joinCall) attempt(ctx context.Context, e *endpoint, round int) (*answer
 			return nil, err
 		}
 	}
-}
-
-// note returns an error that no other endpoint can change, or nil.
-func (j *joinCall) note(e *endpoint, err *Error) *Error {
-	switch isGone := err.is(ErrServerEnded, ErrMatchNotFound); {
-	// Players who hold seats are never refused as too many.
-	case err.Reason == "MATCH_FULL", isGone && j.sameCluster, err.is(ErrServerEnded) && j.isExact:
-		return err
-	case err.is(ErrNoServer), err.Reason == "INVALID_REQUEST":
-		return j.unlessUnknown(err)
-	case isGone:
-		delete(j.unknown, e)
-	}
-	if !err.isOutage() {
-		j.open = slices.DeleteFunc(j.open, func(each *endpoint) bool { return each == e })
-	}
-	j.failures[e] = err
-	return nil
-}
-
-// unlessUnknown replaces a refusal, which would tell the caller that nothing is held.
-func (j *joinCall) unlessUnknown(refusal *Error) *Error {
-	return cmp.Or(j.first(j.unknown, ErrOutcomeUnknown), refusal)
 }
