@@ -1,96 +1,61 @@
 package allocator
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 )
 
-const (
-	roundTime = 500 * time.Millisecond
-	// reportTime is when a problem that lasts is reported again.
-	reportTime = time.Minute
-	// refusedTime is needed because one refusal may come from an allocator that is stopping, or from credentials that are being rotated.
-	refusedTime = time.Second
-	// unsupportedTime is long enough for an upgrade that began with the backend.
-	unsupportedTime = 5 * time.Minute
+const roundTime = 500 * time.Millisecond
+
+// The events that checks and lookups send to the loop.
+type (
+	endEvent struct {
+		key matchKey
+		end *responseBody
+	}
+	problemEvent struct {
+		err   error
+		about MatchName
+	}
+	checkedEvent struct {
+		check *matchCheck
+		checkResult
+	}
+	lookedUpEvent struct{ place place }
 )
 
-// endWatch runs its checks in the background, so that one silent region delays no other's ends. Only the loop uses its maps.
+// endWatch owns the rounds of one loop, and its checks and lookups. These run in the background, so that one silent region
+// delays no other's ends. They only add events. A group has at most one check and one set of lookups at a time.
+// A failure keeps its results open, and goes to OnError. Only refusals or OnEnd makes the loop fail.
 type endWatch struct {
 	EndHandlers
-	client *Client
-	isOver func() bool
-	// news has what the checks have found, as functions for the loop to call. mu guards it.
-	news []func() error
-	mu   sync.Mutex
-	wake chan struct{}
-	// groups has the results of this round, and ends their ends. An end that repeats is not asked for again, so it never changes.
-	groups map[place]*group
-	ends   map[matchKey]*responseBody
+	client   *Client
+	isOver   func() bool
+	ends     knownEnds
+	refusals refusals
+	throttle reportThrottle
 	// checking has the groups with a check in progress, and lookingUp those with lookups.
 	checking, lookingUp map[place]bool
-	// refused has the namespaces for which every endpoint refuses the call.
-	refused       map[string]refusal
-	reported      map[problem]bool
-	reportedSince time.Time
-}
 
-type matchKey struct {
-	place
-	matchUID string
-}
-
-// refusal has an error once it has lasted too long.
-type refusal struct {
-	since time.Time
-	err   *Error
-}
-
-type problem struct {
-	kind  string
-	about MatchName
+	// mu guards events.
+	mu     sync.Mutex
+	events []any
+	wake   chan struct{}
 }
 
 func (w *endWatch) round(ctx context.Context) error {
 	roundEnd := time.NewTimer(roundTime)
 	defer roundEnd.Stop()
-	w.groups = w.readGroups(ctx)
-	known := w.ends
-	w.ends = map[matchKey]*responseBody{}
-	for p, g := range w.groups {
-		var unknown []string
-		for matchUID := range g.results {
-			if known[matchKey{p, matchUID}] == nil {
-				unknown = append(unknown, matchUID)
-			}
-		}
-		if len(unknown) > 0 {
-			w.startCheck(ctx, g, unknown)
-		}
-	}
-	if err := w.failIfRefused(ctx); err != nil {
+	if err := w.startRound(ctx, w.readGroups(ctx)); err != nil {
 		return err
 	}
-	for key, end := range known {
-		if err := w.deliver(key, end); err != nil {
-			return err
-		}
+	if err := w.deliver(w.ends.all()); err != nil {
+		return err
 	}
 	for {
-		w.mu.Lock()
-		news := w.news
-		w.news = nil
-		w.mu.Unlock()
-		for _, each := range news {
-			if err := each(); err != nil {
-				return err
-			}
+		if err := w.takeEvents(ctx); err != nil {
+			return err
 		}
 		select {
 		case <-w.wake:
@@ -114,55 +79,23 @@ func (w *endWatch) readGroups(ctx context.Context) map[place]*group {
 	return w.client.toGroups(results, w.report)
 }
 
-func (w *endWatch) report(err error, about MatchName) {
-	if time.Since(w.reportedSince) >= reportTime {
-		w.reported, w.reportedSince = map[problem]bool{}, time.Now()
-	}
-	key := problem{fmt.Sprintf("%T", err), about}
-	if e := (*Error)(nil); errors.As(err, &e) {
-		key.kind = fmt.Sprintln(e.Kind, e.Reason, e.Endpoint, e.Cluster)
-	}
-	if !w.reported[key] && !w.isOver() {
-		w.reported[key] = true
-		w.OnError(err, about)
-	}
-}
-
-// failIfRefused needs the client's own namespace to be refused too, because another may only be a wrong result's.
-func (w *endWatch) failIfRefused(ctx context.Context) error {
-	own, named := w.client.namespace, map[string]bool{}
-	for p := range w.groups {
-		named[p.namespace] = true
-	}
-	maps.DeleteFunc(w.refused, func(namespace string, _ refusal) bool { return !named[namespace] && namespace != own })
-	if len(named) == 0 {
-		return nil
-	}
-	isFinal := w.refused[own].err != nil
-	for namespace := range named {
-		if _, isRefused := w.refused[namespace]; !isRefused {
-			return nil
+func (w *endWatch) startRound(ctx context.Context, groups map[place]*group) error {
+	w.ends.prune(groups)
+	named := map[string]bool{}
+	for _, g := range groups {
+		named[g.namespace] = true
+		if unknown := w.ends.unknownIn(g); len(unknown) > 0 {
+			w.startCheck(ctx, g, unknown)
 		}
-		isFinal = isFinal && w.refused[namespace].err != nil
 	}
-	if isFinal {
-		return w.refused[own].err
+	w.refusals.prune(named)
+	if failure := w.refusals.failure(); failure != nil {
+		return failure
 	}
-	if !named[own] {
-		w.startCheck(ctx, &group{place: place{namespace: own}}, nil)
+	if w.refusals.needsOwnCheck() {
+		w.startCheck(ctx, &group{place: place{namespace: w.client.namespace}}, nil)
 	}
 	return nil
-}
-
-// tell makes the loop call the function.
-func (w *endWatch) tell(news func() error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.news = append(w.news, news)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
 }
 
 // startCheck does nothing while the group's check of an earlier round still runs.
@@ -172,21 +105,9 @@ func (w *endWatch) startCheck(ctx context.Context, g *group, matchUIDs []string)
 	}
 	w.checking[g.place] = true
 	check := &matchCheck{group: g, client: w.client}
-	check.onEnd = func(matchUID string, end *responseBody) {
-		w.tell(func() error { return w.deliver(matchKey{g.place, matchUID}, end) })
-	}
-	check.report = func(err error, about MatchName) {
-		w.tell(func() error { w.report(err, about); return nil })
-	}
-	go func() {
-		result := check.run(ctx, matchUIDs)
-		w.tell(func() error {
-			delete(w.checking, g.place)
-			w.noteRefusals(g.namespace, result.failures)
-			w.startLookups(ctx, check, result.missing)
-			return nil
-		})
-	}()
+	check.onEnd = func(matchUID string, end *responseBody) { w.tell(endEvent{matchKey{g.place, matchUID}, end}) }
+	check.report = func(err error, about MatchName) { w.tell(problemEvent{err, about}) }
+	go func() { w.tell(checkedEvent{check, check.run(ctx, matchUIDs)}) }()
 }
 
 func (w *endWatch) startLookups(ctx context.Context, check *matchCheck, missing []string) {
@@ -196,46 +117,59 @@ func (w *endWatch) startLookups(ctx context.Context, check *matchCheck, missing 
 	w.lookingUp[check.place] = true
 	go func() {
 		check.lookUp(ctx, missing)
-		w.tell(func() error { delete(w.lookingUp, check.place); return nil })
+		w.tell(lookedUpEvent{check.place})
 	}()
 }
 
-func (w *endWatch) noteRefusals(namespace string, failures []*Error) {
-	// An invalid request without a reason is from a gateway that does not route the call.
-	lacksCall := func(e *Error) bool {
-		return e.is(ErrInvalidRequest) && cmp.Or(e.Reason, "UNSUPPORTED") == "UNSUPPORTED"
+func (w *endWatch) tell(event any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.events = append(w.events, event)
+	select {
+	case w.wake <- struct{}{}:
+	default:
 	}
-	if len(failures) == 0 || slices.ContainsFunc(failures, func(e *Error) bool { return !e.is(ErrNotAuthorized) && !lacksCall(e) }) {
-		delete(w.refused, namespace)
-		return
-	}
-	r, patience := refusal{since: cmp.Or(w.refused[namespace].since, time.Now())}, refusedTime
-	if slices.ContainsFunc(failures, lacksCall) {
-		patience = unsupportedTime
-	}
-	if time.Since(r.since) >= patience {
-		r.err = failures[0]
-	}
-	w.refused[namespace] = r
 }
 
-// deliver gives each end of this round's results once.
-func (w *endWatch) deliver(key matchKey, end *responseBody) error {
-	g := w.groups[key.place]
-	if g == nil || g.results[key.matchUID] == nil || w.ends[key] != nil {
-		return nil
+// takeEvents calls OnError, and delivers the ends that are new.
+func (w *endWatch) takeEvents(ctx context.Context) error {
+	w.mu.Lock()
+	events := w.events
+	w.events = nil
+	w.mu.Unlock()
+	for _, event := range events {
+		switch e := event.(type) {
+		case endEvent:
+			if err := w.deliver(w.ends.add(e.key, e.end)); err != nil {
+				return err
+			}
+		case problemEvent:
+			w.report(e.err, e.about)
+		case checkedEvent:
+			delete(w.checking, e.check.place)
+			w.refusals.record(e.check.namespace, e.failures, time.Now())
+			w.startLookups(ctx, e.check, e.missing)
+		case lookedUpEvent:
+			delete(w.lookingUp, e.place)
+		}
 	}
-	w.ends[key] = end
-	for _, result := range g.results[key.matchUID] {
+	return nil
+}
+
+func (w *endWatch) deliver(ends []*Match) error {
+	for _, end := range ends {
 		if w.isOver() {
 			break
 		}
-		m := end.toMatch(g.namespace, g.endpoint)
-		m.State, m.Outcome, m.Name, m.MatchUID, m.MatchID = "Ended", cmp.Or(m.Outcome, OutcomeUnknown), result.Name, result.MatchUID, result.MatchID
-		m.Fleet, m.World, m.Region = cmp.Or(result.Fleet, m.Fleet), cmp.Or(result.World, m.World), cmp.Or(result.Region, m.Region)
-		if err := w.OnEnd(m); err != nil {
+		if err := w.OnEnd(end); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (w *endWatch) report(err error, about MatchName) {
+	if w.throttle.admits(err, about, time.Now()) && !w.isOver() {
+		w.OnError(err, about)
+	}
 }

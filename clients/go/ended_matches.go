@@ -53,7 +53,9 @@ func (c *Client) EndedMatches(ctx context.Context, handlers EndHandlers) error {
 	own.matchBudget = &retryBudget{}
 	w := &endWatch{
 		EndHandlers: handlers, client: &own, wake: make(chan struct{}, 1),
-		checking: map[place]bool{}, lookingUp: map[place]bool{}, refused: map[string]refusal{}, reported: map[problem]bool{},
+		ends:     knownEnds{ends: map[matchKey]*responseBody{}},
+		refusals: refusals{own: c.namespace, refused: map[string]refusal{}},
+		checking: map[place]bool{}, lookingUp: map[place]bool{},
 		isOver: func() bool { return ctx.Err() != nil || c.closed.Err() != nil },
 	}
 	for !w.isOver() {

@@ -38,7 +38,7 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 		return c.newJoinCall(q).run(ctx)
 	}
 	// Separate clusters do not know each other's servers, and each would seat the players on its own.
-	lookup, refusals := q, map[string]error{}
+	lookup, gone := q, map[string]error{}
 	lookup.method = "resolve"
 	for {
 		found, err := c.askForMatch(ctx, lookup, name, own)
@@ -53,8 +53,8 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 			return c.newJoinCall(q).run(ctx)
 		}
 		matchUID := found.Servers[at].MatchUID
-		if refusals[matchUID] != nil {
-			return nil, refusals[matchUID]
+		if gone[matchUID] != nil {
+			return nil, gone[matchUID]
 		}
 		fields["gameServerName"], fields["matchUid"] = found.GameServerName, matchUID
 		exact := q.with(fields, nil)
@@ -64,7 +64,7 @@ func (c *Client) join(ctx context.Context, q question, name map[string]any, seat
 		if !errors.Is(err, ErrServerEnded) && !errors.Is(err, ErrMatchNotFound) {
 			return a, err
 		}
-		refusals[matchUID] = err
+		gone[matchUID] = err
 	}
 }
 

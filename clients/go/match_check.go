@@ -31,7 +31,7 @@ type matchCheck struct {
 	report func(error, MatchName)
 }
 
-type checked struct {
+type checkResult struct {
 	// missing has the matches that no cache has. They have not necessarily ended.
 	missing []string
 	// failures has the error of each endpoint, if none has responded.
@@ -46,11 +46,11 @@ func chunks[T any](items []T, size int) (all [][]T) {
 }
 
 // run still finds out whether the endpoints accept the call if there are no matches.
-func (m *matchCheck) run(ctx context.Context, matchUIDs []string) (result checked) {
+func (m *matchCheck) run(ctx context.Context, matchUIDs []string) (result checkResult) {
 	hasResponse := false
 	for _, wave := range chunks(chunks(matchUIDs, maxMatchesPerRequest), concurrentRequests) {
-		for _, each := range atOnce(wave, func(batch []string) checked { return m.checkBatch(ctx, batch) }) {
-			result = checked{append(result.missing, each.missing...), each.failures}
+		for _, each := range atOnce(wave, func(batch []string) checkResult { return m.checkBatch(ctx, batch) }) {
+			result = checkResult{append(result.missing, each.missing...), each.failures}
 			hasResponse = hasResponse || len(each.failures) == 0
 		}
 	}
@@ -78,7 +78,7 @@ func (m *matchCheck) homes() []*endpoint {
 }
 
 // checkBatch asks the other URLs while the home fails. They may still lead to the matches, and an end is true whoever reports it.
-func (m *matchCheck) checkBatch(ctx context.Context, matchUIDs []string) (result checked) {
+func (m *matchCheck) checkBatch(ctx context.Context, matchUIDs []string) (result checkResult) {
 	endpoints := preferring(m.client.endpoints, func(e *endpoint) bool { return e == m.home })
 	var problems []*Error
 	missing, hasResponse := slices.Clone(matchUIDs), false
