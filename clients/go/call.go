@@ -32,7 +32,9 @@ const (
 // precedence orders the errors of endpoints that fail in different ways.
 var precedence = []error{ErrNoServer, ErrOverloaded, ErrUnavailable, ErrInvalidRequest, ErrNotAuthorized}
 
-// call decides which endpoint gets the next attempt, for how long, and when to give up.
+// call owns one allocation's attempts: which endpoint gets the next, for how long, and when to give up.
+// It remembers each attempt that may have taken a server, until that cluster gives a definite response for the key.
+// If it runs out of endpoints or time meanwhile, it fails with ErrOutcomeUnknown, and trail tells a repeat where to look.
 type call struct {
 	plan
 	budget            *retryBudget
@@ -150,21 +152,11 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		}
 		c.hasNextCluster = !c.sameCluster && !c.staysAt(e) && i+1 < len(queue) && !queue[i+1].isDown()
 		body, err := c.tryEndpoint(ctx, e, i == len(queue)-1)
-		c.errors[e] = err
-		if !c.hasNextCluster {
-			c.wasOverloaded = err.is(ErrOverloaded)
+		if body == nil {
+			c.record(e, err)
 		}
-		// A match that has a server must not get another from the next cluster.
-		c.isOver = c.isOver || err.is(ErrServerEnded) || (err != nil && err.Reason == "KEY_REUSED")
 		if body != nil || c.isOver {
 			return body, e
-		}
-		if err.is(ErrInvalidRequest, ErrNotAuthorized) {
-			c.giveUpOn(e)
-		}
-		// Waiting would only use up more servers of a build that does not load.
-		if err.Reason == "LOAD_TIMEOUT" {
-			c.endWait(e)
 		}
 		hasResponse = hasResponse || err.is(ErrNoServer, ErrOverloaded)
 		// The allocator has asked the other clusters, and asking them again would only delay the wait.
@@ -173,15 +165,38 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 			break
 		}
 	}
+	c.prune(queue)
+	return nil, nil
+}
+
+// record sets isOver for an error that no other endpoint can change.
+func (c *call) record(e *endpoint, err *Error) {
+	// A match that has a server must not get another from the next cluster.
+	c.isOver = c.isOver || err.is(ErrServerEnded) || err.Reason == "KEY_REUSED"
+	c.errors[e] = err
+	if !c.hasNextCluster {
+		c.wasOverloaded = err.is(ErrOverloaded)
+	}
+	if err.is(ErrInvalidRequest, ErrNotAuthorized) {
+		c.giveUpOn(e)
+	}
+	// Waiting would only use up more servers of a build that does not load.
+	if err.Reason == "LOAD_TIMEOUT" {
+		c.endWait(e)
+	}
+}
+
+// prune follows a "no server" and the wait. Only the other clusters that may still give a server stay open.
+func (c *call) prune(queue []*endpoint) {
 	isRefused := slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return c.errors[e].is(ErrNoServer) })
-	if isRefused && !time.Now().Before(c.waitEnd) {
-		for _, e := range queue {
-			if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded) || c.mayHaveMatch(e); !isUndecided || c.sameCluster {
-				c.giveUpOn(e)
-			}
+	if !isRefused || time.Now().Before(c.waitEnd) {
+		return
+	}
+	for _, e := range queue {
+		if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded) || c.mayHaveMatch(e); !isUndecided || c.sameCluster {
+			c.giveUpOn(e)
 		}
 	}
-	return nil, nil
 }
 
 func (c *call) tryEndpoint(ctx context.Context, e *endpoint, isLast bool) (body *responseBody, err *Error) {
