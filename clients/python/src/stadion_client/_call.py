@@ -10,11 +10,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from ._budget import MIN_RETRY, RetryBudget
 from ._call_key import CallKey
 from ._endpoint import LONG_OUTAGE, Endpoint
 from ._home import REPLACEMENT, Home
 from ._request import Plan, digest
+from ._retry_budget import MIN_RETRY, RetryBudget
 from ._transport import PATH, TransportError
 from .cancellation import Cancellation
 from .errors import (

@@ -12,10 +12,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ._budget import RetryBudget
 from ._call import Body, Context
 from ._match_check import Checked, MatchCheck
 from ._open_matches import Group, Place, Report, to_groups
+from ._retry_budget import RetryBudget
 from .cancellation import Cancellation, run_blocking, start_thread
 from .errors import AllocatorError, InvalidRequestError, NotAuthorizedError
 from .model import MatchName

@@ -23,7 +23,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import urlsplit
 
-from ._budget import RetryBudget
 from ._call import MAX_LOADS, Body, Call, Context, KnownServer, Trail
 from ._credentials import Credentials, File
 from ._end_watch import EndWatch
@@ -33,6 +32,7 @@ from ._match_call import Question, ask_clusters, ask_for_match
 from ._match_page import ask_for_page
 from ._open_matches import Report
 from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan, to_seats
+from ._retry_budget import RetryBudget
 from .cancellation import Cancellation, run_blocking
 from .errors import AllocatorError, CancelledError, MatchNotFoundError, UnavailableError, check
 from .model import MatchFilter, MatchName, Request, Seats
