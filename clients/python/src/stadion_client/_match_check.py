@@ -19,7 +19,7 @@ CONCURRENT_REQUESTS = 8
 MAX_LOOKUPS = 10
 
 
-class Checked(NamedTuple):
+class CheckResult(NamedTuple):
     missing: list[str]
     """The matches that no cache has. They have not necessarily ended."""
     failures: list[AllocatorError]
@@ -32,23 +32,23 @@ class MatchCheck:
         # The endpoints whose clusters may have the matches. Only they can say that one is missing.
         self._homes = [group.home] if group.home and not context.same_cluster else context.endpoints
 
-    async def run(self, match_uids: Sequence[str]) -> Checked:
+    async def run(self, match_uids: Sequence[str]) -> CheckResult:
         """Without matches, it still finds out whether the endpoints accept the call."""
         starts = range(0, max(1, len(match_uids)), MAX_MATCHES_PER_REQUEST)
         batches = [match_uids[at : at + MAX_MATCHES_PER_REQUEST] for at in starts]
-        checked: list[Checked] = []
+        checked: list[CheckResult] = []
         for at in range(0, len(batches), CONCURRENT_REQUESTS):
             wave = batches[at : at + CONCURRENT_REQUESTS]
             checked += await at_once([self._check_batch(each) for each in wave], self._context.cancel)
         failures = checked[0].failures if all(each.failures for each in checked) else []
-        return Checked([match_uid for each in checked for match_uid in each.missing], failures)
+        return CheckResult([match_uid for each in checked for match_uid in each.missing], failures)
 
     async def look_up(self, missing: Sequence[str]) -> None:
         """Only a call for one match may conclude from absence. A random choice starves none."""
         chosen = random.sample(missing, min(len(missing), MAX_LOOKUPS))
         await at_once([self._get(each) for each in chosen], self._context.cancel)
 
-    async def _check_batch(self, match_uids: Sequence[str]) -> Checked:
+    async def _check_batch(self, match_uids: Sequence[str]) -> CheckResult:
         """While the home fails, another URL may still lead to the matches, and an end is true whoever reports it."""
         endpoints, same_cluster, home = self._context.endpoints, self._context.same_cluster, self._group.home
         failures: dict[Endpoint, AllocatorError] = {}
@@ -70,7 +70,7 @@ class MatchCheck:
         for error in problems:
             self._report(error, self._group.place.names)
         has_failed = len(failures) == len(endpoints)
-        return Checked([] if problems else list(missing), list(failures.values()) if has_failed else [])
+        return CheckResult([] if problems else list(missing), list(failures.values()) if has_failed else [])
 
     async def _ask(self, endpoint: Endpoint, match_uids: Sequence[str]) -> Body | AllocatorError:
         """Passes on the ends and the problems that the response names."""
