@@ -1,4 +1,4 @@
-"""One call: which endpoint gets the next attempt, for how long, and when to give up."""
+"""One allocation."""
 
 import asyncio
 import json
@@ -86,6 +86,12 @@ class Trail:
 
 
 class Call:
+    """Owns one allocation's attempts: which endpoint gets the next, for how long, and when to give up.
+
+    It remembers each attempt that may have taken a server, until that cluster gives a definite response for the key.
+    If it runs out of endpoints or time meanwhile, it raises OutcomeUnknownError, and leaves a `trail` for a repeat.
+    """
+
     def __init__(self, plan: Plan, context: Context, trail: Trail | None = None) -> None:
         endpoints, timeout = context.endpoints, context.timeout
         self._plan, self._endpoints, self._same_cluster = plan, endpoints, context.same_cluster
@@ -215,29 +221,38 @@ class Call:
                 self._mark_down(endpoint, started)
             if isinstance(outcome, dict):
                 return outcome, endpoint
-            # A match that has a server must not get another from the next cluster.
-            if isinstance(outcome, ServerEndedError) or outcome.reason == "KEY_REUSED":
-                raise outcome
-            self._errors[endpoint] = outcome
-            if not self._has_next_cluster:
-                self._was_overloaded = isinstance(outcome, OverloadedError)
-            if isinstance(outcome, InvalidRequestError | NotAuthorizedError):
-                self._give_up_on(endpoint)
-            # Waiting would only use up more servers of a build that does not load.
-            if outcome.reason == "LOAD_TIMEOUT":
-                self._end_wait(endpoint)
+            self._record(endpoint, outcome)
             has_response |= isinstance(outcome, NoServerError | OverloadedError)
             # The allocator has asked the other clusters, and asking them again would only delay the wait.
             waits_here = self._round == 0 and self._plan.is_multi_cluster and self._can_wait_at(endpoint)
             if waits_here or self._stays_at(endpoint) or (isinstance(outcome, NoServerError) and self._same_cluster):
                 break
-        is_refused = any(isinstance(error, NoServerError) for error in self._errors.values())
-        if is_refused and time.monotonic() >= self._wait_end:
-            for endpoint in queue:
-                is_undecided = endpoint in self._unknown or isinstance(self._errors.get(endpoint), OverloadedError)
-                if not (is_undecided or self._may_have_match(endpoint)) or self._same_cluster:
-                    self._give_up_on(endpoint)
+        self._prune(queue)
         return None
+
+    def _record(self, endpoint: Endpoint, error: AllocatorError) -> None:
+        """Raises an error that no other endpoint can change."""
+        # A match that has a server must not get another from the next cluster.
+        if isinstance(error, ServerEndedError) or error.reason == "KEY_REUSED":
+            raise error
+        self._errors[endpoint] = error
+        if not self._has_next_cluster:
+            self._was_overloaded = isinstance(error, OverloadedError)
+        if isinstance(error, InvalidRequestError | NotAuthorizedError):
+            self._give_up_on(endpoint)
+        # Waiting would only use up more servers of a build that does not load.
+        if error.reason == "LOAD_TIMEOUT":
+            self._end_wait(endpoint)
+
+    def _prune(self, queue: Sequence[Endpoint]) -> None:
+        """After a "no server" and the wait, only the other clusters that may still give a server stay open."""
+        is_refused = any(isinstance(error, NoServerError) for error in self._errors.values())
+        if not is_refused or time.monotonic() < self._wait_end:
+            return
+        for endpoint in queue:
+            is_undecided = endpoint in self._unknown or isinstance(self._errors.get(endpoint), OverloadedError)
+            if not (is_undecided or self._may_have_match(endpoint)) or self._same_cluster:
+                self._give_up_on(endpoint)
 
     async def _prepare(self, endpoint: Endpoint, is_last: bool) -> AllocatorError | None:
         """Makes sure that the endpoint responds, if that is in doubt, and that it supports the request."""
