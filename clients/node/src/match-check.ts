@@ -22,7 +22,7 @@ interface Reply extends Omit<Body, "ended"> {
   readonly errors?: readonly Partial<Record<"matchUid" | "cluster" | "reason" | "message", string>>[];
 }
 
-export interface Checked {
+export interface CheckResult {
   /** The matches that no cache has. They have not necessarily ended. */
   readonly missing: readonly string[];
   /** The error of each endpoint, if none has responded. */
@@ -43,9 +43,9 @@ export class MatchCheck {
   }
 
   /** Without matches, it still finds out whether the endpoints accept the call. */
-  async run(matchUids: readonly string[]): Promise<Checked> {
+  async run(matchUids: readonly string[]): Promise<CheckResult> {
     const batches = matchUids.length > 0 ? chunks(matchUids, MAX_MATCHES_PER_REQUEST) : [[]];
-    const all: Checked[] = [];
+    const all: CheckResult[] = [];
     for (const wave of chunks(batches, CONCURRENT_REQUESTS))
       all.push(...(await Promise.all(wave.map((batch) => this.#checkBatch(batch)))));
     const hasFailed = all.every(({ failures }) => failures.length > 0);
@@ -66,7 +66,7 @@ export class MatchCheck {
   }
 
   /** While the home fails, another URL may still lead to the matches, and an end is true whoever reports it. */
-  async #checkBatch(matchUids: readonly string[]): Promise<Checked> {
+  async #checkBatch(matchUids: readonly string[]): Promise<CheckResult> {
     const { endpoints, sameCluster } = this.#context;
     const { home, place } = this.#group;
     const homes = this.#homes;
