@@ -76,7 +76,7 @@ internal sealed class EndWatch(
         limit.CancelAfter(TimeSpan.FromMilliseconds(context.TimeoutMs));
         try
         {
-            return MatchGroup.Sort(await open(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false), ownNamespace, context.Endpoints, Report);
+            return MatchGroup.ToGroups(await open(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false), ownNamespace, context.Endpoints, Report);
         }
         catch (Exception error)
         {

@@ -18,7 +18,7 @@ internal sealed record MatchGroup(Place Place, Endpoint? Home)
     public Dictionary<string, List<MatchName>> Results { get; } = [];
 
     /// <summary>Reports the results that cannot be checked, and leaves them out.</summary>
-    public static Dictionary<Place, MatchGroup> Sort(
+    public static Dictionary<Place, MatchGroup> ToGroups(
         IEnumerable<MatchName?> results, string defaultNamespace, IReadOnlyList<Endpoint> endpoints, Action<Exception, MatchName> report)
     {
         var groups = new Dictionary<Place, MatchGroup>();
