@@ -3,18 +3,16 @@ using Answer = (Stadion.Client.Body Body, Stadion.Client.Endpoint Endpoint);
 
 namespace Stadion.Client;
 
-/// <summary>One call of JoinMatchAsync. It asks one endpoint at a time, so that no two clusters hold the seats.</summary>
-internal sealed class JoinCall(JsonObject request, bool isExact, CallContext context, double deadline)
+/// <summary>
+/// Owns the requests and the waits of one join. It asks one endpoint at a time, and only one that its JoinState allows.
+/// It records every lost request there, so that no two clusters hold the seats. It fails with that state's error.
+/// </summary>
+internal sealed class JoinCall(MatchCall call, CallContext context, double deadline)
 {
     /// <summary>The allocator holds a request for a loading match. This paces the repeats if it does not.</summary>
     private const double MinLoadRepeatMs = 100;
 
-    private readonly MatchCall call = new("join", request, context) { IsExact = isExact };
-    /// <summary>The endpoints that are worth another attempt.</summary>
-    private readonly List<Endpoint> open = [.. context.Endpoints];
-    private readonly Dictionary<Endpoint, AllocatorException> errors = [];
-    /// <summary>Where the seats may be held.</summary>
-    private readonly Dictionary<Endpoint, AllocatorException> unknown = [];
+    private readonly JoinState state = new(call, context);
 
     private double RemainingMs => Math.Max(1, deadline - Clock.NowMs);
 
@@ -23,8 +21,8 @@ internal sealed class JoinCall(JsonObject request, bool isExact, CallContext con
     {
         var (deadline, request) = (Clock.NowMs + context.TimeoutMs, name.DeepClone().AsObject());
         (request["players"], request["list"], request["holdSeconds"]) = (Json.ToNode(seats.Players), seats.List, Plan.Seconds(seats.Hold));
-        var asGiven = new JoinCall(request, isExact, context, deadline);
-        if (!asGiven.call.AsksAll) return await asGiven.RunAsync().ConfigureAwait(false);
+        var asGiven = new MatchCall("join", request, context) { IsExact = isExact };
+        if (!asGiven.AsksAll) return await new JoinCall(asGiven, context, deadline).RunAsync().ConfigureAwait(false);
         // Separate clusters do not know each other's servers, and each would seat the players on its own.
         var refusals = new Dictionary<string, AllocatorException>();
         while (true)
@@ -33,15 +31,16 @@ internal sealed class JoinCall(JsonObject request, bool isExact, CallContext con
             var (found, endpoint) = await lookup.RunAsync(own).ConfigureAwait(false);
             var matchUid = found.Servers?.FirstOrDefault(each => each.State == "Running" && each.GameServerName == found.GameServerName)?.MatchUid;
             // Only a join tells an ended match from an unknown one, and from one in a silent cluster behind a URL.
-            if (matchUid is null) return await asGiven.RunAsync().ConfigureAwait(false);
+            if (matchUid is null) return await new JoinCall(asGiven, context, deadline).RunAsync().ConfigureAwait(false);
             if (refusals.TryGetValue(matchUid, out var refusal)) throw refusal;
             var exact = request.DeepClone().AsObject();
             (exact["gameServerName"], exact["matchUid"]) = (found.GameServerName, matchUid);
+            var there = context with { Endpoints = [endpoint] };
             try
             {
-                return await new JoinCall(exact, isExact: true, context with { Endpoints = [endpoint] }, deadline).RunAsync().ConfigureAwait(false);
+                return await new JoinCall(new("join", exact, there) { IsExact = true }, there, deadline).RunAsync().ConfigureAwait(false);
             }
-            catch (AllocatorException error) when (IsGone(error))
+            catch (AllocatorException error) when (JoinState.IsGone(error))
             {
                 // The server may just have been replaced.
                 refusals[matchUid] = error;
@@ -51,46 +50,44 @@ internal sealed class JoinCall(JsonObject request, bool isExact, CallContext con
 
     private async Task<Answer> RunAsync()
     {
-        for (var round = 0; Queue().Count > 0; round++)
+        for (var round = 0; state.Candidates().Count > 0; round++)
         {
-            var lastErrors = Queue().Select(errors.GetValueOrDefault);
-            if (round > 0 && !await context.Budget.PauseAsync(round, lastErrors, deadline, context.Cancellation).ConfigureAwait(false)) break;
+            if (round > 0 && !await context.Budget.PauseAsync(round, state.LastErrors(), deadline, context.Cancellation).ConfigureAwait(false)) break;
             foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
-            foreach (var endpoint in Queue().Where(each => Queue().Contains(each)))
+            foreach (var endpoint in state.Candidates())
             {
+                // An earlier reply in this round may have ruled it out.
+                if (!state.MayAsk(endpoint)) continue;
                 var outcome = await AttemptAsync(endpoint, round).ConfigureAwait(false);
                 if (outcome is Body body)
                 {
                     context.Budget.Earn();
                     return (body, endpoint);
                 }
-                Note(endpoint, (AllocatorException)outcome);
+                state.Record(endpoint, (AllocatorException)outcome);
             }
         }
-        throw UnlessUnknown(MatchCall.DoubtAmong(errors.Values) ?? errors.Values.FirstOrDefault(IsGone) ?? errors.Values.First());
+        throw state.Failure();
     }
-
-    /// <summary>Once a cluster may hold the seats, the call stays there if another could have a second server for the ID.</summary>
-    private List<Endpoint> Queue() => [.. open.Where(each => unknown.Count == 0 || !call.AsksAll || unknown.ContainsKey(each)).OrderBy(each => each.IsDown)];
 
     /// <summary>Repeats the request while the match loads, and once if its connection may have been stale.</summary>
     private async Task<object> AttemptAsync(Endpoint endpoint, int round)
     {
-        var isLastChance = round > 0 && Queue().Count == 1;
+        var isLastChance = round > 0 && state.Candidates().Count == 1;
         var limitMs = isLastChance ? RemainingMs : Math.Min(RemainingMs / 2, Call.FirstAttemptMs * Math.Pow(2, round));
         for (var hasRepeated = false; ;)
         {
             var started = Clock.NowMs;
             var outcome = await call.AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
             var elapsedMs = Clock.NowMs - started;
-            if (outcome is OutcomeUnknownException lost) unknown[endpoint] = lost;
             if (outcome is NoServerException { IsLoading: true } && RemainingMs >= Call.FairTimeoutMs)
             {
                 await Task.Delay((int)Math.Max(0, MinLoadRepeatMs - elapsedMs), context.Cancellation).ConfigureAwait(false);
                 limitMs = Math.Min(RemainingMs, Call.FirstAttemptMs);
             }
-            else if (outcome is OutcomeUnknownException && !hasRepeated && elapsedMs < limitMs / 2)
+            else if (outcome is OutcomeUnknownException lost && !hasRepeated && elapsedMs < limitMs / 2)
             {
+                state.Record(endpoint, lost);
                 (hasRepeated, limitMs) = (true, Math.Min(RemainingMs, limitMs));
             }
             else
@@ -100,21 +97,4 @@ internal sealed class JoinCall(JsonObject request, bool isExact, CallContext con
             }
         }
     }
-
-    /// <summary>Throws an error that no other endpoint can change.</summary>
-    private void Note(Endpoint endpoint, AllocatorException error)
-    {
-        // Players who hold seats are never refused as too many.
-        if (error.Reason == "MATCH_FULL") throw error;
-        if (error is NoServerException || error.Reason == "INVALID_REQUEST") throw UnlessUnknown(error);
-        if (IsGone(error) && (context.SameCluster || (isExact && error is ServerEndedException))) throw error;
-        if (IsGone(error)) unknown.Remove(endpoint);
-        if (!MatchCall.IsOutage(error)) open.Remove(endpoint);
-        errors[endpoint] = error;
-    }
-
-    /// <summary>A refusal would tell the caller that nothing is held.</summary>
-    private AllocatorException UnlessUnknown(AllocatorException refusal) => unknown.Values.FirstOrDefault(refusal);
-
-    private static bool IsGone(AllocatorException error) => error is ServerEndedException or MatchNotFoundException;
 }
