@@ -1,34 +1,31 @@
+using System.Runtime.ExceptionServices;
 using System.Threading.Channels;
 
 namespace Stadion.Client;
 
 /// <summary>
-/// The loop of EndedMatchesAsync. Checks run in the background, so that one silent region delays no other's ends.
-/// They only add news, so nothing else needs a lock.
+/// Owns the rounds of one loop, and its checks and lookups. These run in the background, so that one silent region delays no other's ends.
+/// They only add events, so nothing needs a lock. A group has at most one check and one set of lookups at a time.
+/// A failure keeps its results open, and goes to onError. Only Refusals or an unexpected error makes the loop throw.
 /// </summary>
 internal sealed class EndWatch(
     Func<CancellationToken, Task<IEnumerable<MatchName>>> open, string ownNamespace, CallContext context, Action<Exception, MatchName>? onError)
 {
     private const double RoundMs = 500;
-    /// <summary>A problem that lasts is reported again after this time.</summary>
-    private const double ReportMs = 60_000;
-    /// <summary>One refusal may come from an allocator that is stopping, or from credentials that are being rotated.</summary>
-    private const double RefusedMs = 1000;
-    /// <summary>Long enough for an upgrade that began with the backend.</summary>
-    private const double UnsupportedMs = 300_000;
 
-    /// <summary>What the checks have found, as functions for the loop to call. Each returns the ends to pass on.</summary>
-    private readonly Channel<Func<IEnumerable<MatchInfo>>> news = Channel.CreateUnbounded<Func<IEnumerable<MatchInfo>>>();
+    private readonly Channel<WatchEvent> events = Channel.CreateUnbounded<WatchEvent>();
+    private readonly KnownEnds ends = new();
+    private readonly Refusals refusals = new(ownNamespace);
+    private readonly ReportThrottle throttle = new(Clock.NowMs);
     /// <summary>The groups that have a check in progress, and those that have lookups.</summary>
     private readonly HashSet<Place> checking = [], lookingUp = [];
-    /// <summary>The namespaces for which every endpoint refuses the call. Error is set once that has lasted too long.</summary>
-    private readonly Dictionary<string, (double Since, AllocatorException? Error)> refused = [];
-    private readonly HashSet<object> reported = [];
-    private double reportedSince = Clock.NowMs;
-    /// <summary>The results of this round.</summary>
-    private Dictionary<Place, MatchGroup> groups = [];
-    /// <summary>Their ends. An end that repeats is not asked for again, so it never changes.</summary>
-    private Dictionary<(Place Place, string MatchUid), Body> ends = [];
+
+    private abstract record WatchEvent;
+    private sealed record End(Place Place, string MatchUid, Body Body) : WatchEvent;
+    private sealed record Problem(Exception Error, MatchName About) : WatchEvent;
+    private sealed record Checked(Place Place, MatchCheck Check, CheckResult Result) : WatchEvent;
+    private sealed record LookedUp(Place Place) : WatchEvent;
+    private sealed record Fatal(Exception Error) : WatchEvent;
 
     private bool IsStopped => context.Cancellation.IsCancellationRequested;
 
@@ -38,36 +35,23 @@ internal sealed class EndWatch(
         while (!IsStopped)
         {
             var roundEnd = Clock.NowMs + RoundMs;
-            foreach (var end in StartRound(await ReadGroupsAsync().ConfigureAwait(false)).TakeWhile(_ => !IsStopped)) yield return end;
+            var groups = await ReadGroupsAsync().ConfigureAwait(false);
+            if (IsStopped) break;
+            StartRound(groups);
+            foreach (var end in ends.All().TakeWhile(_ => !IsStopped)) yield return end;
             do
             {
-                for (var left = news.Reader.Count; left > 0 && !IsStopped && news.Reader.TryRead(out var next); left--)
-                    foreach (var end in next().TakeWhile(_ => !IsStopped)) yield return end;
+                foreach (var end in TakeEvents().TakeWhile(_ => !IsStopped)) yield return end;
                 using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.Cancellation);
                 limit.CancelAfter((int)Math.Max(0, Math.Ceiling(roundEnd - Clock.NowMs)));
-                await ((Task)news.Reader.WaitToReadAsync(limit.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)events.Reader.WaitToReadAsync(limit.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             } while (!IsStopped && Clock.NowMs < roundEnd);
         }
     }
 
-    private void Tell(Action action) => news.Writer.TryWrite(() =>
-    {
-        action();
-        return [];
-    });
+    private void Tell(WatchEvent next) => events.Writer.TryWrite(next);
 
-    private void Report(Exception error, MatchName about) => Tell(() =>
-    {
-        if (Clock.NowMs - reportedSince >= ReportMs)
-        {
-            reported.Clear();
-            reportedSince = Clock.NowMs;
-        }
-        var details = error as AllocatorException;
-        if (!reported.Add((error.GetType(), details?.Reason, details?.Endpoint, details?.Cluster, about))) return;
-        if (onError is null) Console.Error.WriteLine($"Stadion.Client: EndedMatchesAsync cannot check {about}: {error.Message}");
-        else onError(error, about);
-    });
+    private void Report(Exception error, MatchName about) => Tell(new Problem(error, about));
 
     /// <summary>A call that fails or hangs names no match.</summary>
     private async Task<Dictionary<Place, MatchGroup>> ReadGroupsAsync()
@@ -85,75 +69,73 @@ internal sealed class EndWatch(
         }
     }
 
-    /// <summary>Returns the ends that repeat. They come before the news, because a late response may have brought another end.</summary>
-    private List<MatchInfo> StartRound(Dictionary<Place, MatchGroup> next)
+    private void StartRound(Dictionary<Place, MatchGroup> groups)
     {
-        if (IsStopped) return [];
-        var known = ends;
-        (groups, ends) = (next, []);
-        foreach (var (place, group) in groups)
-            if (group.Results.Keys.Where(each => !known.ContainsKey((place, each))).ToList() is [_, ..] unknown) StartCheck(group, unknown);
-        ThrowIfRefused();
-        return [.. known.SelectMany(each => EndsOf(each.Key.Place, each.Key.MatchUid, each.Value))];
+        ends.Prune(groups);
+        refusals.Prune(groups.Keys.Select(each => each.Namespace));
+        foreach (var group in groups.Values)
+            if (ends.UnknownIn(group) is [_, ..] unknown) StartCheck(group, unknown);
+        if (refusals.Failure() is { } failure) throw failure;
+        if (refusals.NeedsOwnCheck()) StartCheck(new(new("", ownNamespace, ""), null), []);
     }
 
-    /// <summary>A refusal for one namespace may only mean that a result is wrong, so the client's own must be refused too.</summary>
-    private void ThrowIfRefused()
+    private void StartCheck(MatchGroup group, List<string> matchUids) => Start(checking, group.Place, async () =>
     {
-        var named = groups.Keys.Select(each => each.Namespace).ToHashSet();
-        foreach (var each in refused.Keys.Except([.. named, ownNamespace]).ToList()) refused.Remove(each);
-        if (named.Count == 0 || !named.All(refused.ContainsKey)) return;
-        if (refused.GetValueOrDefault(ownNamespace).Error is { } error && refused.Values.All(each => each.Error is not null)) throw error;
-        if (!named.Contains(ownNamespace)) StartCheck(new(new("", ownNamespace, ""), null), []);
-    }
+        var check = new MatchCheck(group, context, (matchUid, end) => Tell(new End(group.Place, matchUid, end)), Report);
+        Tell(new Checked(group.Place, check, await check.RunAsync(matchUids).ConfigureAwait(false)));
+    });
+
+    private void StartLookups(Place place, MatchCheck check, string[] missing) => Start(lookingUp, place, async () =>
+    {
+        await check.LookUpAsync(missing).ConfigureAwait(false);
+        Tell(new LookedUp(place));
+    });
 
     /// <summary>Runs the work in the background, unless that of an earlier round still runs.</summary>
     private void Start(HashSet<Place> running, Place place, Func<Task> work)
     {
         if (!running.Add(place)) return;
-        var task = Task.Run(work);
-        task.ConfigureAwait(false).GetAwaiter().OnCompleted(() => Tell(() =>
+        _ = Task.Run(async () =>
         {
-            running.Remove(place);
-            if (!IsStopped) task.GetAwaiter().GetResult();
-        }));
-    }
-
-    private void StartCheck(MatchGroup group, List<string> matchUids) => Start(checking, group.Place, async () =>
-    {
-        var check = new MatchCheck(group, context, (matchUid, end) => news.Writer.TryWrite(() => EndsOf(group.Place, matchUid, end)), Report);
-        var (missing, failures) = await check.RunAsync(matchUids).ConfigureAwait(false);
-        Tell(() =>
-        {
-            if (missing.Length > 0) Start(lookingUp, group.Place, () => check.LookUpAsync(missing));
-            NoteRefusals(group.Place.Namespace, failures);
-        });
-    });
-
-    private void NoteRefusals(string @namespace, AllocatorException[] failures)
-    {
-        // Without a reason, it is from a gateway that does not route the call.
-        static bool LacksCall(AllocatorException error) => error is InvalidRequestException { Reason: null or "UNSUPPORTED" };
-        var since = refused.Remove(@namespace, out var last) ? last.Since : Clock.NowMs;
-        if (failures.Length == 0 || !failures.All(each => each is NotAuthorizedException || LacksCall(each))) return;
-        var isFinal = Clock.NowMs - since >= (failures.Any(LacksCall) ? UnsupportedMs : RefusedMs);
-        refused[@namespace] = (since, isFinal ? failures[0] : null);
-    }
-
-    /// <summary>Gives each end of this round's results once.</summary>
-    private IEnumerable<MatchInfo> EndsOf(Place place, string matchUid, Body end)
-    {
-        if (groups.GetValueOrDefault(place)?.Results.GetValueOrDefault(matchUid) is not { } results || !ends.TryAdd((place, matchUid), end)) return [];
-        var ended = end.ToMatch(place.Namespace, place.Endpoint);
-        return results.Select(result => ended with
-        {
-            Outcome = ended.Outcome ?? MatchOutcome.Unknown,
-            Name = result.Name!,
-            MatchUid = matchUid,
-            MatchId = result.MatchId ?? "",
-            Fleet = result.Fleet ?? ended.Fleet,
-            World = result.World ?? ended.World,
-            Region = result.Region ?? ended.Region,
+            try
+            {
+                await work().ConfigureAwait(false);
+            }
+            catch (Exception error)
+            {
+                Tell(new Fatal(error));
+            }
         });
     }
+
+    /// <summary>Calls onError, and gives the ends that are new.</summary>
+    private IEnumerable<MatchInfo> TakeEvents()
+    {
+        for (var left = events.Reader.Count; left > 0 && !IsStopped && events.Reader.TryRead(out var next); left--)
+        {
+            switch (next)
+            {
+                case End(var place, var matchUid, var body):
+                    foreach (var end in ends.Add(place, matchUid, body)) yield return end;
+                    break;
+                case Problem(var error, var about) when throttle.Admits(error, about, Clock.NowMs):
+                    (onError ?? Warn)(error, about);
+                    break;
+                case Checked(var place, var check, var result):
+                    checking.Remove(place);
+                    if (result.Missing.Length > 0) StartLookups(place, check, result.Missing);
+                    refusals.Record(place.Namespace, result.Failures, Clock.NowMs);
+                    break;
+                case LookedUp(var place):
+                    lookingUp.Remove(place);
+                    break;
+                case Fatal(var error):
+                    ExceptionDispatchInfo.Throw(error);
+                    break;
+            }
+        }
+    }
+
+    private static void Warn(Exception error, MatchName about) =>
+        Console.Error.WriteLine($"Stadion.Client: EndedMatchesAsync cannot check {about}: {error.Message}");
 }

@@ -9,7 +9,7 @@ internal sealed record CheckBody(Body[]? Ended, string[]? Missing, CheckBody.Err
 }
 
 /// <summary>Missing has the matches that no cache has, which have not necessarily ended. Failures has the error of each endpoint, if none has responded.</summary>
-internal sealed record Checked(string[] Missing, AllocatorException[] Failures);
+internal sealed record CheckResult(string[] Missing, AllocatorException[] Failures);
 
 /// <summary>Asks the allocators which matches of one group have ended.</summary>
 internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<string, Body> onEnd, Action<Exception, MatchName> report)
@@ -23,9 +23,9 @@ internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<s
     private readonly IReadOnlyList<Endpoint> homes = group.Home is { } home && !context.SameCluster ? [home] : context.Endpoints;
 
     /// <summary>Without matches, it still finds out whether the endpoints accept the call.</summary>
-    public async Task<Checked> RunAsync(IEnumerable<string> matchUids)
+    public async Task<CheckResult> RunAsync(IEnumerable<string> matchUids)
     {
-        var all = new List<Checked>();
+        var all = new List<CheckResult>();
         foreach (var wave in matchUids.Chunk(MaxMatchesPerRequest).DefaultIfEmpty([]).Chunk(ConcurrentRequests))
             all.AddRange(await Task.WhenAll(wave.Select(CheckBatchAsync)).ConfigureAwait(false));
         return new([.. all.SelectMany(each => each.Missing)], all.TrueForAll(each => each.Failures.Length > 0) ? all[0].Failures : []);
@@ -39,7 +39,7 @@ internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<s
     }
 
     /// <summary>While the home fails, another URL may still lead to the matches, and an end is true whoever reports it.</summary>
-    private async Task<Checked> CheckBatchAsync(string[] matchUids)
+    private async Task<CheckResult> CheckBatchAsync(string[] matchUids)
     {
         var (failures, problems) = (new List<AllocatorException>(), new List<AllocatorException>());
         var (missing, hasResponse) = (matchUids, false);

@@ -26,14 +26,17 @@ internal sealed record MatchGroup(Place Place, Endpoint? Home)
         {
             if (result is not { Name.Length: > 0 and <= MaxNameLength, MatchUid.Length: > 0 and <= MaxNameLength })
             {
-                report(new InvalidRequestException("the result has no valid Name or MatchUid: a client in another language may have stored it"), result ?? new());
+                const string Message = "the result has no valid Name or MatchUid: a client in another language may have stored it";
+                report(new InvalidRequestException(Message), result ?? new());
                 continue;
             }
-            var place = new Place(result.Endpoint ?? "", result.Namespace is { Length: > 0 } given ? given : defaultNamespace, result.Region ?? "", result.Source ?? "");
+            var @namespace = string.IsNullOrEmpty(result.Namespace) ? defaultNamespace : result.Namespace;
+            var place = new Place(result.Endpoint ?? "", @namespace, result.Region ?? "", result.Source ?? "");
             if (!groups.TryGetValue(place, out var group))
                 groups[place] = group = new(place, endpoints.FirstOrDefault(each => Transport.BaseOf(each.Url) == Transport.BaseOf(place.Endpoint)));
             if (!group.Results.TryGetValue(result.MatchUid, out var same)) group.Results[result.MatchUid] = [result];
-            else if (same[0].Name != result.Name) report(new InvalidRequestException($"another result has this MatchUid, and the name {same[0].Name}"), result);
+            else if (same[0].Name != result.Name)
+                report(new InvalidRequestException($"another result has this MatchUid, and the name {same[0].Name}"), result);
             else if (!same.Exists(each => each.MatchId == result.MatchId)) same.Add(result);
         }
         foreach (var (place, _) in groups.Values.Where(each => each.Home is null && each.Place.Endpoint != "").ToList())
