@@ -14,7 +14,11 @@ internal sealed record KnownServer(string? Name, Endpoint Endpoint, string? Regi
 
 internal sealed record Result(Body Body, Endpoint Endpoint, string Key);
 
-/// <summary>One call: which endpoint gets the next attempt, for how long, and when to give up.</summary>
+/// <summary>
+/// Owns one allocation's attempts: which endpoint gets the next, for how long, and when to give up.
+/// It remembers each attempt that may have taken a server, until that cluster gives a definite response for the key.
+/// If it runs out of endpoints or time meanwhile, it throws OutcomeUnknownException, and Trail tells a repeat where to look.
+/// </summary>
 internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
 {
     public const double FirstAttemptMs = 2000;
@@ -143,22 +147,34 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             if (outcome is Body or NoServerException) endpoint.MarkUp();
             if (outcome is not AllocatorException error) return new((Body)outcome, endpoint, key.Value);
             if (error is UnavailableException or OutcomeUnknownException && error.Cluster is null) MarkDown(endpoint, started);
-            // A match that has a server must not get another from the next cluster.
-            if (error is ServerEndedException || error.Reason == "KEY_REUSED") throw error;
-            errors[endpoint] = error;
-            if (!hasNextCluster) wasOverloaded = error is OverloadedException;
-            if (error is InvalidRequestException or NotAuthorizedException) open.Remove(endpoint);
-            // Waiting would only use up more servers of a build that does not load.
-            if (error.Reason == "LOAD_TIMEOUT") EndWait(endpoint);
+            Record(endpoint, error);
             hasResponse |= error is NoServerException or OverloadedException;
             // The allocator has asked the other clusters, and asking them again would only delay the wait.
             var waitsHere = round == 0 && plan.IsMultiCluster && CanWaitAt(endpoint);
             if (waitsHere || StaysAt(endpoint) || (error is NoServerException && context.SameCluster)) break;
         }
-        if (errors.Values.Any(each => each is NoServerException) && Clock.NowMs >= waitEnd)
-            open.RemoveAll(each => context.SameCluster
-                || !(MayHaveMatch(each) || unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
+        Prune();
         return null;
+    }
+
+    /// <summary>Throws an error that no other endpoint can change.</summary>
+    private void Record(Endpoint endpoint, AllocatorException error)
+    {
+        // A match that has a server must not get another from the next cluster.
+        if (error is ServerEndedException || error.Reason == "KEY_REUSED") throw error;
+        errors[endpoint] = error;
+        if (!hasNextCluster) wasOverloaded = error is OverloadedException;
+        if (error is InvalidRequestException or NotAuthorizedException) open.Remove(endpoint);
+        // Waiting would only use up more servers of a build that does not load.
+        if (error.Reason == "LOAD_TIMEOUT") EndWait(endpoint);
+    }
+
+    /// <summary>After a "no server" and the wait, only the other clusters that may still give a server stay open.</summary>
+    private void Prune()
+    {
+        if (!errors.Values.Any(each => each is NoServerException) || Clock.NowMs < waitEnd) return;
+        open.RemoveAll(each => context.SameCluster
+            || !(MayHaveMatch(each) || unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
     }
 
     /// <summary>Makes sure that the endpoint responds, if that is in doubt, and that it supports the request.</summary>
