@@ -24,7 +24,7 @@ internal sealed class JoinCall(MatchCall call, CallContext context, double deadl
         var asGiven = new MatchCall("join", request, context) { IsExact = isExact };
         if (!asGiven.AsksAll) return await new JoinCall(asGiven, context, deadline).RunAsync().ConfigureAwait(false);
         // Separate clusters do not know each other's servers, and each would seat the players on its own.
-        var refusals = new Dictionary<string, AllocatorException>();
+        var gone = new Dictionary<string, AllocatorException>();
         while (true)
         {
             var lookup = new MatchCall("resolve", name, context with { TimeoutMs = deadline - Clock.NowMs });
@@ -32,7 +32,7 @@ internal sealed class JoinCall(MatchCall call, CallContext context, double deadl
             var matchUid = found.Servers?.FirstOrDefault(each => each.State == "Running" && each.GameServerName == found.GameServerName)?.MatchUid;
             // Only a join tells an ended match from an unknown one, and from one in a silent cluster behind a URL.
             if (matchUid is null) return await new JoinCall(asGiven, context, deadline).RunAsync().ConfigureAwait(false);
-            if (refusals.TryGetValue(matchUid, out var refusal)) throw refusal;
+            if (gone.TryGetValue(matchUid, out var refusal)) throw refusal;
             var exact = request.DeepClone().AsObject();
             (exact["gameServerName"], exact["matchUid"]) = (found.GameServerName, matchUid);
             var there = context with { Endpoints = [endpoint] };
@@ -43,7 +43,7 @@ internal sealed class JoinCall(MatchCall call, CallContext context, double deadl
             catch (AllocatorException error) when (JoinState.IsGone(error))
             {
                 // The server may just have been replaced.
-                refusals[matchUid] = error;
+                gone[matchUid] = error;
             }
         }
     }

@@ -16,7 +16,7 @@ export async function join(name: Question, seats: object, context: CallContext, 
   const question = { ...name, body: { ...name.body, ...seats } };
   if (!asksAll(name, context)) return new JoinCall(question, context, deadline).run();
   // Separate clusters do not know each other's servers, and each would seat the players on its own.
-  const refusals = new Map<string | undefined, unknown>();
+  const gone = new Map<string | undefined, unknown>();
   for (;;) {
     const timeoutMs = deadline - performance.now();
     const { body, endpoint } = await askForMatch({ ...name, method: "resolve" }, { ...context, timeoutMs }, own);
@@ -26,14 +26,14 @@ export async function join(name: Question, seats: object, context: CallContext, 
     // Only a join tells an ended match from an unknown one, and from one in a silent cluster behind a URL.
     if (!server) return new JoinCall(question, context, deadline).run();
     const { gameServerName, matchUid } = server;
-    if (refusals.has(matchUid)) throw refusals.get(matchUid);
+    if (gone.has(matchUid)) throw gone.get(matchUid);
     const exact = { ...question, body: { ...question.body, gameServerName, matchUid }, isExact: true };
     try {
       return await new JoinCall(exact, { ...context, endpoints: [endpoint] }, deadline).run();
     } catch (error) {
       // The server may just have been replaced.
       if (!isGone(error)) throw error;
-      refusals.set(matchUid, error);
+      gone.set(matchUid, error);
     }
   }
 }

@@ -21,7 +21,7 @@ async def join(name: Question, seats: Body, context: Context, own: KnownServer |
     if not asks_all(name, context):
         return await _JoinCall(question, context, deadline).run()
     # Separate clusters do not know each other's servers, and each would seat the players on its own.
-    refusals: dict[str, AllocatorError] = {}
+    gone: dict[str, AllocatorError] = {}
     while True:
         rest = replace(context, timeout=deadline - time.monotonic())
         found, endpoint = await ask_for_match(replace(name, method="resolve"), rest, own)
@@ -30,15 +30,15 @@ async def join(name: Question, seats: Body, context: Context, own: KnownServer |
         # Only a join tells an ended match from an unknown one, and from one in a silent cluster behind a URL.
         if not server:
             return await _JoinCall(question, context, deadline).run()
-        if server["matchUid"] in refusals:
-            raise refusals[server["matchUid"]]
+        if server["matchUid"] in gone:
+            raise gone[server["matchUid"]]
         body = {**question.body, "gameServerName": server["gameServerName"], "matchUid": server["matchUid"]}
         exact = replace(question, body=body, is_exact=True)
         try:
             return await _JoinCall(exact, replace(context, endpoints=[endpoint]), deadline).run()
         except GONE as error:
             # The server may just have been replaced.
-            refusals[server["matchUid"]] = error
+            gone[server["matchUid"]] = error
 
 
 class _JoinCall:
