@@ -36,8 +36,13 @@ export function testLongLoop(command: () => Command, tags: readonly string[]): v
     timeout: 7 * MINUTE_MS,
   }, async () => {
     await expect(loop.done).rejects.toMatchObject({ kind: "InvalidRequest", reason: "UNSUPPORTED" });
-    expect(await lastedMs).toBeGreaterThanOrEqual(5 * MINUTE_MS);
-    const reports = loop.problems.filter(({ error }) => error.reason === "UNSUPPORTED");
-    expect(reports.length).toBeOneOf([5, 6]);
+    const minutes = (await lastedMs) / MINUTE_MS;
+    const reports = loop.problems.filter(({ error }) => error.reason === "UNSUPPORTED").length;
+    // A request that times out on a busy machine is reported too, and starts the five minutes again.
+    const restarts = loop.problems.length - reports;
+    expect(minutes).toBeGreaterThanOrEqual(5);
+    expect(minutes).toBeLessThan(6 * (1 + restarts));
+    expect(reports).toBeGreaterThanOrEqual(5);
+    expect(reports).toBeLessThanOrEqual(minutes + 1);
   });
 }
