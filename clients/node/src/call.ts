@@ -1,4 +1,4 @@
-/** One call: which endpoint gets the next attempt, for how long, and when to give up. */
+/** One allocation. */
 
 import { randomUUID } from "node:crypto";
 import { CallKey } from "./call-key.ts";
@@ -76,6 +76,11 @@ export const unsupported = (endpoint: Endpoint, feature: string | undefined, eff
     endpoint: endpoint.url,
   });
 
+/**
+ * Owns one allocation's attempts: which endpoint gets the next, for how long, and when to give up.
+ * It remembers each attempt that may have taken a server, until that cluster gives a definite response for the key.
+ * If it runs out of endpoints or time meanwhile, it fails with `OutcomeUnknownError`, and `trail` tells a repeat where to look.
+ */
 export class Call {
   readonly #plan: Plan;
   readonly #context: CallContext;
@@ -203,7 +208,6 @@ export class Call {
     return AFTER_WAIT_MS + this.#plan.loadSeconds * 1000;
   }
 
-  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   async #tryEndpoints(): Promise<Result | undefined> {
     const { endpoints, sameCluster } = this.#context;
     if (endpoints.length > 1) for (const endpoint of endpoints) endpoint.recheck();
@@ -223,25 +227,35 @@ export class Call {
       else if (isOneOf(outcome, UnavailableError, OutcomeUnknownError) && !outcome.cluster)
         this.#markDown(endpoint, started);
       if (!(outcome instanceof AllocatorError)) return { body: outcome, endpoint, key: this.#key.value };
-      // A match that has a server must not get another from the next cluster.
-      if (outcome instanceof ServerEndedError || outcome.reason === "KEY_REUSED") throw outcome;
-      this.#errors.set(endpoint, outcome);
-      if (!this.#hasNextCluster) this.#wasOverloaded = outcome instanceof OverloadedError;
-      if (isOneOf(outcome, InvalidRequestError, NotAuthorizedError)) this.#open.delete(endpoint);
-      // Waiting would only use up more servers of a build that does not load.
-      if (outcome.reason === "LOAD_TIMEOUT") this.#endWait(endpoint);
+      this.#record(endpoint, outcome);
       hasResponse ||= isOneOf(outcome, NoServerError, OverloadedError);
       // The allocator has asked the other clusters, and asking them again would only delay the wait.
       const waitsHere = this.#round === 0 && this.#plan.isMultiCluster && this.#canWaitAt(endpoint);
       if (waitsHere || this.#staysAt(endpoint) || (outcome instanceof NoServerError && sameCluster)) break;
     }
-    const isRefused = [...this.#errors.values()].some((error) => error instanceof NoServerError);
-    if (isRefused && performance.now() >= this.#waitEnd)
-      for (const endpoint of queue) {
-        const isUndecided = this.#unknown.has(endpoint) || this.#errors.get(endpoint) instanceof OverloadedError;
-        if (!(isUndecided || this.#mayHaveMatch(endpoint)) || sameCluster) this.#open.delete(endpoint);
-      }
+    this.#prune(queue);
     return undefined;
+  }
+
+  /** Throws an error that no other endpoint can change. */
+  #record(endpoint: Endpoint, error: AllocatorError): void {
+    // A match that has a server must not get another from the next cluster.
+    if (error instanceof ServerEndedError || error.reason === "KEY_REUSED") throw error;
+    this.#errors.set(endpoint, error);
+    if (!this.#hasNextCluster) this.#wasOverloaded = error instanceof OverloadedError;
+    if (isOneOf(error, InvalidRequestError, NotAuthorizedError)) this.#open.delete(endpoint);
+    // Waiting would only use up more servers of a build that does not load.
+    if (error.reason === "LOAD_TIMEOUT") this.#endWait(endpoint);
+  }
+
+  /** After a "no server" and the wait, only the other clusters that may still give a server stay open. */
+  #prune(queue: readonly Endpoint[]): void {
+    const isRefused = [...this.#errors.values()].some((error) => error instanceof NoServerError);
+    if (!isRefused || performance.now() < this.#waitEnd) return;
+    for (const endpoint of queue) {
+      const isUndecided = this.#unknown.has(endpoint) || this.#errors.get(endpoint) instanceof OverloadedError;
+      if (!(isUndecided || this.#mayHaveMatch(endpoint)) || this.#context.sameCluster) this.#open.delete(endpoint);
+    }
   }
 
   /** Makes sure that the endpoint responds, if that is in doubt, and that it supports the request. */
@@ -261,7 +275,7 @@ export class Call {
     return missing() ? unsupported(endpoint, missing(), "would ignore that part of the request") : undefined;
   }
 
-  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the cases are ordered, and their conditions change the key
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
     const { isDryRun, isWorld, confirms, replaces, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };
