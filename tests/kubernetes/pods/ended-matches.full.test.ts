@@ -6,7 +6,7 @@ import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { AllocatorClient, type EndedMatch } from "../../../clients/node/src/index.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
+import { apiAllocator, mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
 import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 
 const cluster = await PodCluster.connect();
@@ -51,7 +51,7 @@ afterAll(() => cluster.reset());
 const allocate = (client: AllocatorClient, fleet: string, matchId: string): Promise<Result> =>
   retry(() => client.allocate({ fleet, matchId, waitSeconds: 10 }), 300_000);
 
-async function end({ name, address, ports }: Result, ending: Ending): Promise<void> {
+async function end({ name, address, ports }: Pick<Result, "name" | "address" | "ports">, ending: Ending): Promise<void> {
   if (ending === "DELETE") await cluster.client.delete(PODS, "default", name);
   else expect(await send({ address, ports: [{ port: ports.default ?? 0 }] }, ending)).toBe(`ACK: ${ending}`);
 }
@@ -145,6 +145,24 @@ test(`a backend hears the ends of ${MATCHES} matches, none early and none wrong`
     wrong: [],
     unexcused: [],
   });
+  await cluster.kubectl("delete", "fleets", "--all");
+});
+
+test("matches that a plain request has started have true outcomes, also once their servers are gone", async () => {
+  const endings = Object.keys(OUTCOMES) as Ending[];
+  await cluster.apply(nativeFleet("unnamed", endings.length));
+  await untilReady(cluster, "unnamed", endings.length);
+  for (const _ of endings) await retry(() => apiAllocator(cluster)("unnamed"));
+  const client = connect();
+  const matches = await retry(async () => {
+    const page = await client.listMatchesPage({ fleet: "unnamed" });
+    expect(page.matches).toHaveLength(endings.length);
+    return page.matches;
+  });
+  await Promise.all(matches.map((match, at) => end(match, endings[at]!)));
+  await untilReady(cluster, "unnamed", endings.length);
+  const outcomes = () => Promise.all(matches.map(async (match) => (await client.getMatch(match)).outcome));
+  await retry(async () => expect(await outcomes()).toEqual(Object.values(OUTCOMES)));
   await cluster.kubectl("delete", "fleets", "--all");
 });
 

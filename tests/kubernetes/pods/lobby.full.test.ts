@@ -7,7 +7,8 @@ import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { playEvening, policyOf, SERVERS_PER_REGION } from "#tests/process-harness/lobby-evening.ts";
 import { LOBBY_EXAMPLE, playLobbies, returnDuringDrain } from "#tests/process-harness/lobby-example.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
-import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
+import { retry } from "../pod-cluster/commands.ts";
+import { apiAllocator, mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
 import { loadLobbyGame } from "../pod-cluster/lobby-game.ts";
 
 const cluster = await PodCluster.connect();
@@ -79,6 +80,18 @@ test("a dropped player returns during a drain, which still finishes", async () =
   });
   const servers = () => serversOf(cluster, "lobby");
   await returnDuringDrain({ env, servers }, () => drain("--deadline 45s --timeout 120s"));
+});
+
+test("why names UpdateList when a roster frees a held seat", async () => {
+  const lists = { players: { addValues: ["ana"], holdSeconds: 120 } };
+  const { gameServerName } = await apiAllocator(cluster)("lobby", { lists });
+  const sendRoster = `fetch("http://localhost:9358/v1beta1/lists/players", { method: "PATCH", body: '{"values": []}' })`;
+  await retry(async () => {
+    await cluster.kubectl("exec", gameServerName, "--container=game", "--", "node", "--eval", sendRoster);
+    const why = await startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} why ${gameServerName}`).ended;
+    expect(why.out).toContain("UpdateList freed a held seat");
+  });
+  await untilReady(cluster, "lobby", 4);
 });
 
 test("parties and worlds stay together, and unused seats are freed", async () => {
