@@ -79,6 +79,15 @@ export async function mappingInUse(
   );
 }
 
+const mappingsWith = (shared: ImageCommand, id: string | undefined): ImageCommand[] =>
+  [shared, ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping)].filter(
+    ({ snapshot }) => snapshot !== undefined && snapshot.id === id,
+  );
+
+/** True if one image has stood for both snapshots, as it does for two checkouts. */
+export const haveSharedImage = (map: ImageMap, ...ids: readonly (string | undefined)[]): boolean =>
+  Object.values(map).some((shared) => ids.every((id) => mappingsWith(shared, id).length > 0));
+
 /** The other image as which the files `id` were released from this folder, or to this fleet. Undefined if they are new, or this image has them. */
 export async function earlierImage(
   client: Client,
@@ -86,10 +95,7 @@ export async function earlierImage(
   { image, fleet, folder }: Declaration,
   id: string,
 ): Promise<string | undefined> {
-  const withFiles = (shared: ImageCommand): ImageCommand[] =>
-    [shared, ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping)].filter(
-      ({ snapshot }) => snapshot?.id === id,
-    );
+  const withFiles = (shared: ImageCommand): ImageCommand[] => mappingsWith(shared, id);
   const known = Object.entries(map).filter(([, shared]) => withFiles(shared).length > 0);
   if (known.length === 0 || known.some(([name]) => name === image)) return undefined;
   const { uses } = await fleetUses(client);

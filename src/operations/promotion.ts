@@ -11,7 +11,7 @@ import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { isKind } from "./apply-batch.ts";
 import { fileOf, folderOf, keyOf, previewGame, problemOf } from "./declared-folder.ts";
-import { type Declaration, earlierImage, mappingInUse, promotedMapping } from "./fleet-mappings.ts";
+import { type Declaration, earlierImage, haveSharedImage, mappingInUse, promotedMapping } from "./fleet-mappings.ts";
 import { type CopiedGame, copiedMapping } from "./snapshots/manifest.ts";
 import { type ScanOptions, scanBuild } from "./snapshots/store.ts";
 
@@ -40,11 +40,14 @@ export async function taggedBuild(
   const used = await mappingInUse(client, shared, declaration);
   if (used) return { mapping: used };
   const earlier = build && (await earlierImage(client, images, declaration, build.snapshot.id));
-  const promotedBecause = problem ?? (earlier && `the files in ${folder} are unchanged since image ${earlier}`);
+  const unchanged = `the files in ${folder} are unchanged since image ${earlier}. To release those, use a tag that no other fleet has`;
+  const promotedBecause = problem ?? (earlier && unchanged);
   if (!promotedBecause) return undefined;
   const tagged = shared
     ? { mapping: await promotedMapping(client, image, shared) }
     : await pendingBuild(image, command);
+  // Two checkouts that both give their files another tag have nothing new to promote.
+  if (tagged && build && haveSharedImage(images, build.snapshot.id, tagged.mapping.snapshot?.id)) return undefined;
   if (!tagged && earlier && running?.folder && running.snapshot?.id !== build?.snapshot.id)
     command.warned(
       `no fleet has image ${image} to promote, so this fleet goes back to the files of image ${earlier}, in ${folder}`,

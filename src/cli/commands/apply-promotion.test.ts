@@ -108,6 +108,28 @@ test.for(["live 3", "staging 2"])("a checkout with the new files of %s stays apa
   expect([await runs(), await runs("staging")]).toEqual([files, "staging 3"]);
 });
 
+test.for([undefined, "../saves"])(
+  "two checkouts keep their builds under a further tag, with the link %s",
+  async (link) => {
+    const { release, apply, runs } = await setUp();
+    const names = ["staging", "live"];
+    for (const name of names) await release(name, 1, link);
+    for (const tag of [2, 3]) {
+      for (const name of names) expect((await apply(name, tag)).code).toBe(0);
+      expect([await runs(), await runs("staging")]).toEqual(["live 1", "staging 1"]);
+      names.reverse();
+    }
+  },
+);
+
+test("a tested build is promoted under a second tag too", async () => {
+  const { release, apply, runs } = await setUp();
+  for (const name of ["staging", "live"]) await release(name, 1);
+  await release("staging", 2);
+  await apply("staging", 3);
+  expect([await apply("live", 3), await runs()]).toEqual([PROMOTED, "staging 2"]);
+});
+
 test("unchanged files are still known when no revision has them", async () => {
   const { release, apply, runs } = await setUp();
   for (const name of ["staging", "live"]) await release(name, 1);

@@ -134,7 +134,7 @@ async function checkKept(copied: CopiedGame, dataDir: string): Promise<string[]>
     );
   const { source } = files.snapshot;
   const isOwn = isSameFolder(source, folder);
-  const remedy = `Copy the build into ${folder}, with the fleet's own links${promotedBecause && copied.fleet ? "" : ", and give the image a new tag"}`;
+  const remedy = `Copy the build into ${folder}, with the fleet's own links${promotedBecause && copied.fleet ? ". If it is there already, use a tag that no other fleet has" : ", and give the image a new tag"}`;
   const shared = !isOwn && (await checkPromotion(files, { ...copied, dataDir, image, own: build, remedy }));
   return [
     promotedBecause
