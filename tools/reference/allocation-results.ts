@@ -30,7 +30,9 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
   WORLD_FULL: [["The world has no room.", UNALLOCATED]],
   WORLD_UNAVAILABLE: [["The world takes no players now.", UNALLOCATED]],
   WORLD_NOT_FOUND: [["The world does not exist.", UNALLOCATED]],
-  MATCH_FULL: [["The match has no room for the party that [joins](matches.md#join) it.", noSeats("MATCH_FULL", "").failure]],
+  MATCH_FULL: [
+    ["The match has no room for the party that [joins](matches.md#join) it.", noSeats("MATCH_FULL", "").failure],
+  ],
   MATCH_UNAVAILABLE: [["The match runs, but takes no players now.", noSeats("MATCH_UNAVAILABLE", "").failure]],
   CONTENTION: [["Other writers kept every matching server busy.", noServer("Contention")]],
   OVERLOADED: [

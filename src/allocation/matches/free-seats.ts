@@ -4,6 +4,7 @@ import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import type { ListMatchesRequest, ListMatchesResponse } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { own } from "#rules/allocation/selectors.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
+import { ELIGIBILITY, eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type Handler, reasonOf } from "./service.ts";
 
 interface Seats {
@@ -21,9 +22,15 @@ export function hasFreeSeats(
   return seats !== undefined && seats.capacity - seats.count >= freeSeats;
 }
 
-/** A match offers no seats once its node is terminating or its fleet is retired. */
+/** A fleet without safeguards can keep its matches open on a terminating node. */
+const isClosedByDrain = (server: GameServer): boolean =>
+  drainWarning(server, "deletion") !== undefined ||
+  (drainWarning(server, "node")?.reason === "NodeTerminating" &&
+    eligibilityOf(server, "Terminating", undefined) !== ELIGIBILITY.openUntilTermination);
+
+/** A match that a drain has closed offers no seats. */
 export function seatsIn(server: GameServer, name: string): Seats | undefined {
-  if (drainWarning(server, "node")?.reason === "NodeTerminating" || drainWarning(server, "deletion")) return undefined;
+  if (isClosedByDrain(server)) return undefined;
   const list = own(server.status?.lists, name);
   return list && { count: list.values?.length ?? 0, capacity: Number(list.capacity ?? 0n) };
 }

@@ -4,6 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Taint } from "#api/core/node.ts";
 import { NODES } from "#api/core/resources.ts";
+import { decideDrain } from "#controllers/drain/decide-drain.ts";
 import { drainWarning, retired, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { blind, names } from "#tests/controller-harness/allocation.ts";
@@ -130,7 +131,7 @@ test("a node that returns to service takes strangers again, and a later failure 
 });
 
 test("a list with freeSeats leaves out the matches that a drain has closed, and other lists keep them", async () => {
-  const servers = ["deleting", "expiring", "leaving", "plain", "terminating", "unpublished"];
+  const servers = ["deleting", "expiring", "leaving", "plain", "terminating", "unpublished", "unsafe"];
   const { allocate, call, client, world } = await openMatches(...servers.map((name) => lobbyServer(name)));
   for (const _ of names(servers.length)) await allocate();
   const expiring = (server: GameServer) =>
@@ -141,13 +142,17 @@ test("a list with freeSeats leaves out the matches that a drain has closed, and 
     expiring,
     leaving: (server: GameServer) => withDrainWarning(server, "node", { reason: "NodeLeaving" }),
     terminating,
+    unsafe: (server: GameServer) => {
+      const departure = { cause: "a spot notice", terminating: true };
+      return decideDrain({ server, departure, move: undefined, staysOpen: true });
+    },
     unpublished: (server: GameServer) => terminating(expiring(server)),
   }))
     await client.update(GAMESERVERS, warn(await world.get(name)));
   await world.settle();
   const listed = async (fields: object) =>
     (await call("listMatches", fields)).matches.map(({ gameServerName }) => gameServerName);
-  expect(await listed({ freeSeats: 1 })).toEqual(["expiring", "leaving", "plain"]);
+  expect(await listed({ freeSeats: 1 })).toEqual(["expiring", "leaving", "plain", "unsafe"]);
   expect(await listed({ freeSeats: 1, pageSize: 1 })).toEqual(["expiring"]);
   expect(await listed({})).toEqual(servers);
 });

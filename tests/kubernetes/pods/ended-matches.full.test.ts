@@ -51,7 +51,10 @@ afterAll(() => cluster.reset());
 const allocate = (client: AllocatorClient, fleet: string, matchId: string): Promise<Result> =>
   retry(() => client.allocate({ fleet, matchId, waitSeconds: 10 }), 300_000);
 
-async function end({ name, address, ports }: Pick<Result, "name" | "address" | "ports">, ending: Ending): Promise<void> {
+async function end(
+  { name, address, ports }: Pick<Result, "name" | "address" | "ports">,
+  ending: Ending,
+): Promise<void> {
   if (ending === "DELETE") await cluster.client.delete(PODS, "default", name);
   else expect(await send({ address, ports: [{ port: ports.default ?? 0 }] }, ending)).toBe(`ACK: ${ending}`);
 }
