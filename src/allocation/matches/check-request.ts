@@ -21,8 +21,7 @@ import { isPosition } from "#rules/match/decide-match.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
 import { isDerivedKey } from "./decide-key-chain.ts";
-import { nameIn } from "./local-joins.ts";
-import { type Input, MAX_CHECKED, MAX_PAGE_SIZE, type Method } from "./service.ts";
+import { type Input, MAX_CHECKED, MAX_PAGE_SIZE, type Method, nameIn } from "./service.ts";
 
 export const MAX_LABELS = 32;
 

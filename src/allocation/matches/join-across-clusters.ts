@@ -9,12 +9,13 @@ import {
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { isExact } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { AcrossClusters } from "./across-clusters.ts";
+import type { Send } from "./ask.ts";
 import { type FindPlaces, isLocal, type Place, Unsupported } from "./clusters.ts";
-import { nameIn } from "./local-joins.ts";
+import { MatchFinder } from "./find.ts";
 import {
   describeMatch,
   type MatchCall,
+  nameIn,
   notFound,
   reasonOf,
   refusal,
@@ -32,20 +33,18 @@ export function joinAcrossClusters(
   placesOf: FindPlaces,
   clock: Clock,
 ): (request: JoinMatchRequest, call: MatchCall) => Promise<Match> {
+  const finder = new MatchFinder(local, placesOf, clock);
+
   /** Finds the match by the rules of `getMatch`, with calls that need no permission. */
   const locate = async (name: MatchRequest, call: MatchCall): Promise<Home> => {
+    // If two places report the same match and region, the later reply wins.
     const homes = new Map<string, Place>();
-    const locating = (place: Place): Place => ({
-      ...place,
-      serve: (async (method, request, own) => {
-        if (method !== "getMatch") return place.serve(method, request, own);
-        const match = await locateIn(place, request as MatchRequest, own);
-        homes.set(`${match.matchUid} ${place.region}`, place);
-        return match;
-      }) as ServeMatches,
-    });
-    const across = new AcrossClusters(local, async (...all) => (await placesOf(...all)).map(locating), clock);
-    const match = await withinLimit(call, (limited) => across.getMatch(name, limited));
+    const send: Send<"getMatch"> = async (place, _method, request, own) => {
+      const match = await locateIn(place, request, own);
+      homes.set(`${match.matchUid} ${place.region}`, place);
+      return match;
+    };
+    const match = await withinLimit(call, (limited) => finder.find(name, limited, send));
     const place = homes.get(`${match.matchUid} ${match.region}`);
     if (match.state !== "Ended" && place) return { place, match };
     throw refusal("Gone", "SERVER_ENDED", `${describeMatch(name)} has ended: ${match.endReason}`);

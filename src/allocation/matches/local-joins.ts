@@ -1,12 +1,6 @@
 /** Serves `JoinMatch` in this cluster: it finds the match, waits for its load, and has the engine hold the seats. */
-import { create } from "@bufbuild/protobuf";
 import { DEFAULT_HOLD_SECONDS, DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
-import {
-  type JoinMatchRequest,
-  type Match,
-  type MatchRequest,
-  MatchRequestSchema,
-} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import type { JoinMatchRequest, Match, MatchRequest } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { LOADING, MATCH_HAS_ENDED } from "#rules/allocation/join-match.ts";
 import { type Found, isExact, markIn, namesOf, type RunningMatch } from "#rules/match/decide-match.ts";
 import { isReplacedBy } from "#rules/match/marks.ts";
@@ -18,7 +12,7 @@ import { retryDelayMs } from "../write/guarded-write.ts";
 import { joinFailure, refusedBy } from "./join-errors.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { runningMessage } from "./match-message.ts";
-import { describeMatch, LOAD_WAIT_MS, type MatchCall, refusal } from "./service.ts";
+import { describeMatch, LOAD_WAIT_MS, type MatchCall, nameIn, refusal } from "./service.ts";
 
 /** How often a match is read while the engine's cache lacks its server: for about a second. */
 const MAX_MISSES = 8;
@@ -34,17 +28,6 @@ export interface Lookups {
   /** The match's current server, or else its latest end. Throws `Refusal` if there is neither. */
   best(request: MatchRequest, found: Found): Match;
 }
-
-export const nameIn = ({
-  namespace,
-  fleet,
-  matchId,
-  world,
-  region,
-  gameServerName,
-  matchUid,
-}: JoinMatchRequest): MatchRequest =>
-  create(MatchRequestSchema, { namespace, fleet, matchId, world, region, gameServerName, matchUid });
 
 export class LocalJoins {
   readonly #index: MatchIndex;

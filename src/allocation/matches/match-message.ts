@@ -4,6 +4,8 @@ import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { order } from "#api/meta/object-order.ts";
 import {
+  type ListMatchesResponse,
+  ListMatchesResponseSchema,
   type Match,
   MatchSchema,
   type MatchServer,
@@ -18,6 +20,7 @@ import {
   type Found,
   markIn,
   type Names,
+  positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
 import { nonceOf } from "#rules/match/marks.ts";
@@ -137,4 +140,28 @@ export function fillPage(matches: Iterable<Match>, size: number): { page: Match[
       for (const value of values) characters += value.length;
   }
   return { page, hasMore: false };
+}
+
+/** Merges one page from each cluster into one page. Each match gets the region of its page. */
+export function mergePages(
+  pages: readonly (Pick<ListMatchesResponse, "matches" | "nextPageToken"> & { readonly region: string })[],
+  size: number,
+): ListMatchesResponse {
+  // Stop at the lowest next-page token, so that no cluster's matches are skipped.
+  const [end] = pages.flatMap(({ nextPageToken }) => nextPageToken || []).sort(order);
+  // A policy may lead back to this cluster.
+  const byPosition = new Map<string, Match>();
+  for (const { matches, region } of pages)
+    for (const match of matches) {
+      const position = positionOf(match.gameServerName, match.matchUid);
+      if ((!end || position <= end) && !byPosition.get(position)?.region)
+        byPosition.set(position, { ...match, region });
+    }
+  const sorted = [...byPosition].sort(([a], [b]) => order(a, b));
+  const { page, hasMore } = fillPage(
+    sorted.map(([, match]) => match),
+    size,
+  );
+  const nextPageToken = hasMore ? sorted[page.length - 1]?.[0] : end;
+  return create(ListMatchesResponseSchema, { matches: page, nextPageToken });
 }

@@ -1,10 +1,15 @@
 /** The calls of `stadion.matches.v1.MatchService`, as this cluster, another one and all of them together serve them. */
-import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
+import { create, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
 import type { Reason } from "#api/allocation/error-info.ts";
 import type { Permission } from "#api/allocation/permissions.ts";
 import { shown } from "#api/meta/quote.ts";
 import type { StatusReason } from "#api/meta/status.ts";
-import { type MatchRequest, MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import {
+  type JoinMatchRequest,
+  type MatchRequest,
+  MatchRequestSchema,
+  MatchService,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
@@ -81,6 +86,18 @@ export const refusal = (
 
 export const reasonOf = (error: unknown): Reason | undefined =>
   error instanceof Refusal ? error.failure.info.reason : undefined;
+
+/** The fields of a join that name its match. */
+export const nameIn = ({
+  namespace,
+  fleet,
+  matchId,
+  world,
+  region,
+  gameServerName,
+  matchUid,
+}: JoinMatchRequest): MatchRequest =>
+  create(MatchRequestSchema, { namespace, fleet, matchId, world, region, gameServerName, matchUid });
 
 export function describeMatch({ matchId, world, gameServerName, fleet }: MatchRequest): string {
   const name = matchId ? `the match ${shown(matchId)}` : world ? `the world ${shown(world)}` : "the match";
