@@ -7,7 +7,7 @@ import { matchMetadata } from "#rules/match/names.ts";
 import { withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
 import { openMatchEnds } from "#tests/controller-harness/match-ends.ts";
 import { openMatches } from "#tests/controller-harness/matches.ts";
-import { CHECKS_PER_SECOND } from "./check-budget.ts";
+import { CHECKS_PER_SECOND } from "./budgets.ts";
 import { MAX_CHECKED } from "./service.ts";
 
 const READY = { type: "End", state: "RequestReady" } as const;

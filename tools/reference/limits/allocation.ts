@@ -1,9 +1,8 @@
 /** The limits that a matchmaker meets. */
 
 import * as load from "#allocation/matches/await-load.ts";
-import * as checkBudget from "#allocation/matches/check-budget.ts";
+import * as budgets from "#allocation/matches/budgets.ts";
 import * as matchRequest from "#allocation/matches/check-request.ts";
-import * as listBudget from "#allocation/matches/list-budget.ts";
 import * as matchIndex from "#allocation/matches/match-index.ts";
 import * as pages from "#allocation/matches/service.ts";
 import * as processor from "#allocation/processor/processor-server.ts";
@@ -105,9 +104,9 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["Time that joins add to a claim timeout", time(request.MAX_CLAIM_EXTENSION_MS)],
     ["`labels`", count(matchRequest.MAX_LABELS)],
     ["`pageSize`", count(pages.MAX_PAGE_SIZE)],
-    ["Listing, per caller and replica", `Slowed to about ${count(listBudget.MATCHES_PER_SECOND)} matches a second`],
+    ["Listing, per caller and replica", `Slowed to about ${count(budgets.MATCHES_PER_SECOND)} matches a second`],
     ["Matches in one `CheckMatches`", count(pages.MAX_CHECKED)],
-    ["Checking, per caller and replica", `${count(checkBudget.CHECKS_PER_SECOND)} matches a second`],
+    ["Checking, per caller and replica", `${count(budgets.CHECKS_PER_SECOND)} matches a second`],
     [
       "Ended matches that a replica remembers",
       `About ${count(matchIndex.MAX_ENDED_KEYS / 2)}, for up to ${time(matchIndex.ENDED_MS)}`,
