@@ -15,6 +15,13 @@ import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 export const notConfirmed = (reason: Reason, message: string): Refusal =>
   new Refusal({ ...statusFailure("Gone", message), info: { reason } });
 
+/** The text is frozen: allocators of every release read the server's name from it, as `endedServerIn` does. */
+export const endedMessage = (key: string, server: string): string =>
+  `the match of the idempotency key ${key} on game server ${server} has ended, or its claim has timed out`;
+
+export const endedServerIn = (message: string): string | undefined =>
+  /on game server (\S+) has ended/.exec(message)?.[1];
+
 /** Returns the server as it is now. It writes only for a pending claim, or a result that was never stored. */
 export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameServer> {
   const { spec, retryUntil, call } = ticket;
@@ -34,10 +41,7 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
     if (state.type === "held" && !call.dryRun) await record.storeResult(state.server, "confirm");
     const allocated = state.type === "done" ? state.result : state.server;
     if (!isSameMatch(allocated, server) || markOf(server, matchIdIn(spec.metadata)).replaced)
-      throw notConfirmed(
-        "SERVER_ENDED",
-        `the match of the idempotency key ${key} on game server ${allocated.metadata.name} has ended, or its claim has timed out`,
-      );
+      throw notConfirmed("SERVER_ENDED", endedMessage(key, allocated.metadata.name ?? ""));
     if (call.dryRun || !readMatch(server).pendingClaim) return server;
     return record.updateServer(transition(server, { type: "Confirm" }), "confirm");
   };

@@ -8,10 +8,20 @@ import { isDelivered, isReplacedBy } from "#rules/match/marks.ts";
 import { MATCH_LABEL, matchIdIn } from "#rules/match/names.ts";
 import type { Call } from "../call.ts";
 import { failureOf } from "../failure.ts";
+import { endedServerIn } from "../keys/confirm-claim.ts";
 import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
 import { hasForwardedLabel } from "../route/forwarded-request.ts";
 import type { FindPlaces } from "./clusters.ts";
 import { chainsOf, type KeyChain, type Link } from "./decide-key-chain.ts";
+import {
+  decideConfirmed,
+  decideCurrent,
+  decideKeyWithoutServer,
+  decideRepeatedKey,
+  decideUnusedKey,
+  generationAfter,
+  type Snapshot,
+} from "./decide-server.ts";
 import { type Located, MatchServers } from "./match-servers.ts";
 import { refusal } from "./service.ts";
 
@@ -73,7 +83,11 @@ interface Context {
   readonly lost: readonly string[];
 }
 
-/** One request with a match ID. It tries the ID's keys in order, until one leads to a running server or takes a new one. */
+/**
+ * One request with a match ID. It tries the ID's keys in order, until one leads to a running server or takes a new one.
+ * It owns what the request has learned about the ID's servers, and decide-server.ts chooses each key from that.
+ * A lookup or a mark that fails never fails the request.
+ */
 class MatchAllocation {
   readonly #context: Context;
   readonly #givenKey: string;
@@ -102,12 +116,13 @@ class MatchAllocation {
       await servers.replace(servers.running.filter(({ gameServerName }) => lost.includes(gameServerName)));
       const highest = servers.running[0]?.generation ?? 0;
       await servers.replace(servers.superseded.filter(({ generation }) => isReplacedBy(generation, highest)));
-      const current = this.#current;
+      const current = decideCurrent(this.#now);
       if (!current && this.#wasEndedDuringCall) return ENDED;
-      const key = current ? chain.keyOf(current) : this.#keyWithoutServer;
+      const key = current ? chain.keyOf(current) : decideKeyWithoutServer(this.#now);
       const outcome = await this.#send(key, current);
       if (await this.#isFinal(outcome, key, current)) return outcome;
-      if (outcome.type === "allocated" && !this.#current && key === this.#repeatedKey) return this.#replay(key);
+      if (outcome.type === "allocated" && !decideCurrent(this.#now) && key === decideRepeatedKey(this.#now))
+        return this.#replay(key);
     }
     return refused(failureOf(call.signal.reason));
   }
@@ -120,11 +135,12 @@ class MatchAllocation {
       const { code, info, isPinnedElsewhere } = outcome.failure;
       const isTaken = code === "AlreadyExists" || info.reason === "BAD_POLICY" || isPinnedElsewhere;
       if (!isTaken || !(await this.#refresh())) return true;
-      return this.#current ? this.#current.matchUid === current?.matchUid : this.#keyWithoutServer === key;
+      const found = decideCurrent(this.#now);
+      return found ? found.matchUid === current?.matchUid : decideKeyWithoutServer(this.#now) === key;
     }
     const status = outcome.response.status as GameServerAllocationStatus;
     const { gameServerName, ended, replayed, metadata } = status;
-    const mark = { key: key === chain.first ? "" : key, generation: this.#generation };
+    const mark = { key: key === chain.first ? "" : key, generation: generationAfter(lost) };
     if (ended || (replayed && lost.includes(gameServerName))) {
       if (!ended) await servers.mark(status, { key: mark.key, replaced: true });
       this.#skipped.push({ gameServerName, key: mark.key });
@@ -150,57 +166,37 @@ class MatchAllocation {
     return outcome;
   }
 
-  /**
-   * The server that a confirmation means: the one that the caller names, or that its key took. If that is no longer in
-   * use, it is the current one, because this step may have allocated with another key.
-   */
-  get #serverToConfirm(): Located | undefined {
-    const { call, chain, servers } = this.#context;
-    const name = call.caller.hint?.server;
-    const own = servers.all.filter((each) =>
-      name ? each.gameServerName === name : chain.keyOf(each) === this.#givenKey,
-    );
-    // Its cluster has not responded to the lookup, but the key may still lead there.
-    if (name && own.length === 0) return undefined;
-    return own.find((each) => each.state === "Running" && !servers.isUnused(each)) ?? this.#current;
-  }
-
   /** Confirms the caller's server. If that has ended, it follows the keys to the replacement. */
   async #confirm(): Promise<Outcome> {
-    const { chain } = this.#context;
-    let server = this.#serverToConfirm;
+    const { call, chain, servers } = this.#context;
+    let server = decideConfirmed(this.#now, call.caller.hint?.server, (each) => servers.isUnused(each));
     let key = server ? chain.keyOf(server) : this.#givenKey;
     let ended: Outcome | undefined;
     for (const tried = new Set<string>(); ; ) {
       const outcome = await this.#send(key, server);
       if (outcome.type === "allocated" || !["SERVER_ENDED", "UNKNOWN_KEY"].includes(outcome.failure.info.reason))
         return outcome;
-      // A cluster of 0.4.0 or earlier names the key's server only here.
-      const gameServerName = /on game server (\S+) has ended/.exec(outcome.failure.message)?.[1];
+      // The lookup misses the key's server if its cluster is silent, or runs 0.4.0 or earlier.
+      const gameServerName = endedServerIn(outcome.failure.message);
       if (gameServerName) {
         ended ??= outcome;
         this.#skipped.push({ gameServerName, key: key === chain.first ? "" : key });
       }
       tried.add(key);
       await this.#refresh();
-      server = this.#current;
-      key = server ? chain.keyOf(server) : this.#unusedKey;
+      server = decideCurrent(this.#now);
+      key = server ? chain.keyOf(server) : decideUnusedKey(this.#now);
       if (tried.has(key)) return ended ?? outcome;
     }
   }
 
   /** Runs the rest of the pipeline with this key, in the cluster of `current` if there is one. */
   #send(idempotencyKey: string, current: Located | undefined): Promise<Outcome> {
-    const { request, call, next, servers } = this.#context;
+    const { request, call, next, servers, lost } = this.#context;
     const replaced = request.spec?.confirm ? [] : servers.all.filter(({ state }) => state === "Replaced");
     const keyed = { ...request, spec: { ...request.spec, idempotencyKey } };
-    const following = { followsMatch: true, nonce: call.caller.hint?.nonce, generation: this.#generation };
+    const following = { followsMatch: true, nonce: call.caller.hint?.nonce, generation: generationAfter(lost) };
     return next(excluding(keyed, replaced), { ...call, ...following, home: current?.place });
-  }
-
-  /** The generation of the server that this request gets. See `Mark`. */
-  get #generation(): number {
-    return 2 * this.#context.lost.length;
   }
 
   /** Looks up the servers again, without the caches. It does so only once, and resolves with false after that. */
@@ -211,42 +207,18 @@ class MatchAllocation {
     return true;
   }
 
-  /** The best running server that this request may still get. */
-  get #current(): Located | undefined {
-    return this.#context.servers.running.find(
-      ({ key, place }) => place.cluster !== this.#avoidedCluster && !this.#skipped.some((each) => each.key === key),
-    );
-  }
-
-  /** The key to use if the match has no current server. */
-  get #keyWithoutServer(): string {
-    return this.#repeatedKey ?? this.#unusedKey;
-  }
-
-  /**
-   * The key of the result that this request may already have had. Only a client says whether it retries, so no other
-   * caller's repeat restarts an ended match. A request with `loadSeconds` always tries another server.
-   */
-  get #repeatedKey(): string | undefined {
+  /** What the request knows at this moment. Any `await` can outdate it. */
+  get #now(): Snapshot<Located> {
     const { request, call, chain, servers, lost } = this.#context;
-    if (call.caller.hint?.id === chain.first || request.spec?.loadSeconds) return undefined;
-    if (lost.length === 0) return this.#givenKey;
-    return servers.all
-      .filter(({ state, generation }) => state === "Ended" && generation >= this.#generation)
-      .filter(({ gameServerName }) => !lost.includes(gameServerName))
-      .map((replacement) => chain.keyOf(replacement))
-      .find((key) => [chain.first, key].includes(this.#givenKey));
-  }
-
-  /** The key for a new server: the first in the chain that no ended or replaced server has used. */
-  get #unusedKey(): string {
-    const { chain, servers, lost } = this.#context;
-    const known = servers.all.filter(({ state }) => state !== "Running");
-    const over = [...known, ...this.#skipped];
-    if (this.#avoidedCluster) return chain.unused(this.#givenKey, over);
-    // The first key may be pinned to the cluster that has gone dark with the lost server.
-    const isUnseen = lost.some((name) => !known.some(({ gameServerName }) => gameServerName === name));
-    return chain.unused(isUnseen ? chain.avoiding(lost.join()) : (chain.start(known) ?? this.#givenKey), over);
+    return {
+      chain,
+      lost,
+      givenKey: this.#givenKey,
+      servers: servers.all,
+      skipped: this.#skipped,
+      avoidedCluster: this.#avoidedCluster,
+      mayRestart: call.caller.hint?.id === chain.first || Boolean(request.spec?.loadSeconds),
+    };
   }
 
   /** Whether `EndMatch` ended the match after the client's first attempt. A retry must not start it again. */
