@@ -11,11 +11,12 @@ import type { Call } from "../call.ts";
 import { badPolicy, failureOf, Refusal } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
-import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
-import { type Allocate, allocated, type Outcome, refused, type Step } from "../outcome.ts";
+import { isUsedLocally } from "../keys/one-place.ts";
+import { type Allocate, allocated, type Outcome, type Step } from "../outcome.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters, drawFor } from "./decide-clusters.ts";
+import { followKey } from "./follow-key.ts";
 import { followingOf, forwardedAgeMs, hasForwardedAlternative, isForwarded } from "./forwarded-request.ts";
 import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
@@ -23,8 +24,6 @@ import { routeConfirmation } from "./route-confirmation.ts";
 import { routeHome } from "./route-home.ts";
 
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
-/** How often a request follows its key between this cluster and its pin. */
-const MAX_MOVES = 4;
 
 export interface MultiCluster {
   /** Other requests go straight to the local cluster. */
@@ -102,7 +101,6 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });
     };
 
-  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   const route: Step = async (request, received, local) => {
     const { spec = {}, metadata } = request;
     const call = {
@@ -120,20 +118,10 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       !call.dryRun &&
       !isForwarded(spec) &&
       (enabled || monitor.mayHavePolicies(metadata.namespace ?? ""));
-    const here = enabled ? namingRegion(local) : local;
-    // A key stays where it went first, whatever a repeat asks for.
-    for (let moves = 0; ; moves++) {
-      // The request is where it did not ask to go, so it only fetches the key's server.
-      const isFollowing = moves % 2 === 1;
-      const turn = isFollowing ? { ...call, waitUntil: call.waitUntil.atMost(0), willReturn: true } : call;
-      const outcome = await (enabled === isFollowing
-        ? here(request, mayBePinned ? { ...turn, mayBePinned } : turn)
-        : acrossClusters(request, turn, local));
-      if (outcome.type !== "refused") return outcome;
-      const { failure } = outcome;
-      if (failure !== ELSEWHERE.failure && !(isFollowing && failure.code === "ResourceExhausted")) return outcome;
-      if (moves === MAX_MOVES) return refused(ELSEWHERE.failure);
-    }
+    const inCluster = enabled ? namingRegion(local) : local;
+    const here = (turn: Call) => inCluster(request, mayBePinned ? { ...turn, mayBePinned } : turn);
+    const across = (turn: Call) => acrossClusters(request, turn, local);
+    return enabled ? followKey(call, across, here) : followKey(call, here, across);
   };
   return { route, checkApi, monitor };
 }
