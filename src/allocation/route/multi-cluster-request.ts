@@ -1,27 +1,24 @@
-/** Tries one request's clusters, one at a time, until one allocates. */
 import { randomUUID } from "node:crypto";
 import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
-import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterExplanation } from "#api/allocation/placement.ts";
-import { quoted } from "#api/meta/quote.ts";
-import { statusError } from "#api/meta/status.ts";
 import { endpointsOf, type GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { searchOf } from "#rules/allocation/named-match.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Call } from "../call.ts";
-import { badPolicy, type Failure, failure, failureOf, isOverload, noServer, Refusal } from "../failure.ts";
+import { badPolicy, failure, failureOf, Refusal } from "../failure.ts";
 import type { ClusterPin } from "../keys/cluster-pin.ts";
 import { ELSEWHERE } from "../keys/one-place.ts";
-import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
+import { type Allocate, type Outcome, refused } from "../outcome.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
 import { decideWait, MAX_WAIT_ROUNDS, MIN_ROUND_MS, MIN_SHARE_MS, responseMs } from "./decide-time.ts";
-import { failureReason } from "./failure-reason.ts";
 import { findMatch, findMatchAfterOutage } from "./find-match.ts";
+import { decideResponse, decideVisit } from "./request-outcome.ts";
 
 interface Context {
   /** The steps that allocate in this cluster. */
@@ -49,6 +46,11 @@ const NOT_SELECTED = refused({
 });
 const NOT_RECORDED = refused(failure("DeadlineExceeded", "could not record the idempotency key: timed out"));
 
+/**
+ * Tries one request's clusters, one at a time, until one allocates. It owns the request's use of its key's pin, and what
+ * each cluster has said. A request with a key never leaves a cluster in which the key may hold a server.
+ * One without a key does move on, but can then no longer be refused. request-outcome.ts has those rules.
+ */
 export class MultiClusterRequest {
   readonly #context: Context;
   readonly #allocation: GameServerAllocation;
@@ -279,18 +281,17 @@ export class MultiClusterRequest {
       return true;
     }
     const { failure } = outcome;
-    const result = resultOf(failure);
-    const mayHoldKey = key !== undefined && (outcome.type === "unknown" || failure.code === "AlreadyExists");
-    this.#isInDoubt ||= outcome.type === "unknown" && !dryRun;
+    const facts = { hasKey: key !== undefined, dryRun, isOutOfTurn, hasWaited: waitSeconds > 0 };
+    const visit = decideVisit(outcome, { ...facts, isAborted: signal.aborted });
+    const isFailure = visit.result === "Failed";
     target.info = failure.info;
-    this.#explain(target, result, result === "Failed" ? failure.message : undefined);
-    // The caller gets the outcome of the last cluster in order, even if one that was down is tried after it.
-    if (result !== "Failed" || mayHoldKey || !isOutOfTurn || waitSeconds > 0) this.#outcome = outcome;
-    if (mayHoldKey) return true;
-    key?.pin.leave();
-    if (result === "Failed" && !signal.aborted)
+    this.#explain(target, visit.result, isFailure ? failure.message : undefined);
+    this.#isInDoubt ||= visit.isInDoubt;
+    if (visit.replacesOutcome) this.#outcome = outcome;
+    if (visit.releasesPin) key?.pin.leave();
+    if (isFailure && !visit.stops)
       log.warn({ error: new Refusal(failure), cluster: target.explanation.cluster }, "allocation in cluster failed");
-    return signal.aborted;
+    return visit.stops;
   }
 
   /** Runs a step on the pin. */
@@ -312,57 +313,22 @@ export class MultiClusterRequest {
   }
 
   #respond(): Outcome {
-    const outcome = this.#outcome ?? refused(noServer("UnAllocated"));
-    const clusters = this.#explains ? this.#all.map(({ explanation }) => explanation) : undefined;
-    if (outcome.type === "allocated") {
-      const { response } = outcome;
-      const region = this.#all.find(({ explanation }) => explanation.result === "Allocated")?.explanation.region;
-      const status = { ...(response.status as GameServerAllocationStatus), ...(region && { region }) };
-      return allocated({ ...response, status: clusters ? { ...status, clusters } : status });
-    }
-    const last = outcome.failure;
-    // A key that belongs to another request is not this request's to resolve.
-    const pinnedCluster = last.code === "AlreadyExists" ? undefined : this.#context.key?.pin.cluster;
-    const isFree = !this.#isInDoubt && pinnedCluster === undefined;
-    if (last === ELSEWHERE.failure) return refused(ELSEWHERE.failure);
-    const info = failureReason(
-      last.info,
-      this.#all,
-      this.#allocation.spec?.multiClusterSetting ?? {},
-      this.#waitMs > 0,
-    );
-    const silentHome = isFree && info.reason === "NO_SERVER" ? this.#silentHome() : undefined;
-    return failed(
-      { ...last, ...this.#wording(last, pinnedCluster), info, clusters, pinnedCluster, ...silentHome },
-      !isFree,
-    );
-  }
-
-  /** Changes the reason of a "no server" for a returning player, if a cluster that may have the match has not responded. */
-  #silentHome(): Partial<Failure> | undefined {
-    if (this.#allocation.spec?.selectors?.some(({ gameServerState }) => gameServerState !== "Allocated"))
-      return undefined;
-    const cluster = this.#possibleHomes.find(
-      (each) => !hasResponded(each) && (hasFailed(each) || each.cluster.standing() === "down"),
-    )?.explanation.cluster;
-    if (cluster === undefined) return undefined;
-    const message = `the match may be in cluster ${quoted(cluster)}, which is unavailable`;
-    // With any other status, a client of 0.5.0 or earlier would use up its retries.
-    const status = this.#call.caller.hint && noServer("UnAllocated");
-    return { ...status, info: { reason: "UNAVAILABLE", metadata: { cluster, message } } };
-  }
-
-  #wording(last: Failure, pinnedCluster: string | undefined): Pick<Failure, "message" | "status"> {
-    // Clients match these texts.
-    if (last.state || last.code === "ResourceExhausted") return last;
-    const note =
-      pinnedCluster !== undefined
-        ? `; the idempotency key may hold a server in cluster ${quoted(pinnedCluster)}: repeat the request to get it, or use a new key to allocate elsewhere`
-        : outageNote(this.#all.findLast(hasFailed), last);
-    const message = last.message + note;
-    // The aggregated API responds as if the caller's deadline had passed.
-    const isLate = last.code === "DeadlineExceeded" && this.#remainingMs < 5;
-    return { message, status: isLate ? statusError("Timeout", message).status : last.status };
+    return decideResponse(this.#outcome, {
+      spec: this.#allocation.spec ?? {},
+      tried: this.#all,
+      explains: this.#explains,
+      isInDoubt: this.#isInDoubt,
+      pinnedCluster: this.#context.key?.pin.cluster,
+      hasWaitLeft: this.#waitMs > 0,
+      isLate: this.#remainingMs < 5,
+      isClient: this.#call.caller.hint !== undefined,
+      silentHome: () => this.#possibleHomes.find(isSilent)?.explanation.cluster,
+      outage: () => {
+        const last = this.#all.findLast(hasFailed);
+        if (last?.cluster.status.state !== "Down") return undefined;
+        return { cluster: last.explanation.cluster, cause: last.cluster.status.lastError?.message };
+      },
+    });
   }
 
   get #explains(): boolean {
@@ -393,15 +359,5 @@ const isHealthy = ({ cluster }: Target): boolean =>
 const mayServeLater = (target: Target): boolean =>
   hasResponded(target) || target.explanation.result === "Down" || target.info?.reason === "UNAVAILABLE";
 
-/** A caller would otherwise blame the allocator that it called. */
-function outageNote(target: Target | undefined, error: Failure): string {
-  if (target?.cluster.status.state !== "Down") return "";
-  const cause = target.cluster.status.lastError?.message;
-  const note = `; cluster ${quoted(target.explanation.cluster)} is down`;
-  return cause && !error.message.includes(cause) ? `${note}: ${cause}` : note;
-}
-
-function resultOf(failure: Failure): ClusterExplanation["result"] {
-  if (failure.code === "ResourceExhausted") return "NoServer";
-  return isOverload(failure) || failure.state === "Contention" ? "Overloaded" : "Failed";
-}
+const isSilent = (target: Target): boolean =>
+  !hasResponded(target) && (hasFailed(target) || target.cluster.standing() === "down");
