@@ -15,9 +15,12 @@ const labeledBar = (x: number, y: number, width: number, color: string, label: s
 
 function drawRow(row: Comparison, index: number): readonly string[] {
   const y = TOP + index * ROW_HEIGHT;
+  const title = `<text x="16" y="${y + 20}">${row.title}</text>`;
+  // Bars would show a lead that the results do not support.
+  if (row.isAboutTheSame) return [title, `<text x="${BAR.left}" y="${y + 20}">About the same</text>`];
   const scale = BAR.maxWidth / Math.max(row.stadion, row.agones);
   return [
-    `<text x="16" y="${y + 20}">${row.title}</text>`,
+    title,
     ...SYSTEMS.map(({ field, color }, position) => {
       const label = `${row[field].toLocaleString("en-US")} ${row.unit}`;
       return labeledBar(BAR.left, y + position * (BAR.height + 1), Math.round(scale * row[field]), color, label);

@@ -11,6 +11,8 @@ export interface Comparison {
   readonly unit: string;
   readonly stadion: number;
   readonly agones: number;
+  /** The difference could be chance. */
+  readonly isAboutTheSame?: boolean;
 }
 
 const BENCHMARKS = join(import.meta.dirname, "..");
@@ -21,6 +23,15 @@ const DRIFT = 1.3;
 
 export const exceedsDrift = ({ unit, stadion, agones }: Comparison): boolean =>
   unit !== "ms" || Math.max(stadion, agones) > DRIFT * Math.min(stadion, agones);
+
+/** Whether the mean of paired differences is within two standard errors of zero. */
+export function couldBeChance(differences: readonly number[]): boolean {
+  const mean = sum(differences) / differences.length;
+  const variance = sum(differences.map((each) => (each - mean) ** 2)) / (differences.length - 1);
+  return Math.abs(mean) <= 2 * Math.sqrt(variance / differences.length);
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, each) => total + each, 0);
 
 /** Leaves out the times that do not clearly differ. */
 export const savedComparisons = (): readonly Comparison[] => allComparisons().filter(exceedsDrift);
@@ -40,16 +51,22 @@ const allComparisons = (): readonly Comparison[] => [
 ];
 
 function lostMatches(): Comparison {
-  const lostOn = (system: string): number => {
+  const lostOn = (system: string): number[] => {
     const saved = new SavedScores(join(BENCHMARKS, "bad-days", `${system}.json`));
-    return RANDOM_DAYS.reduce((lost, day) => {
+    return RANDOM_DAYS.map((day) => {
       const score = saved.of(day);
       if (!score) throw new Error(`benchmarks/bad-days/${system}.json has no current result for ${day.name}`);
-      return lost + score.asked - score.played;
-    }, 0);
+      return score.asked - score.played;
+    });
   };
-  const title = `Lost on ${RANDOM_DAYS.length} random bad days`;
-  return { title, unit: "matches", stadion: lostOn("stadion"), agones: lostOn("agones") };
+  const [stadion, agones] = [lostOn("stadion"), lostOn("agones")];
+  return {
+    title: `Matches lost on ${RANDOM_DAYS.length} random bad days`,
+    unit: "matches",
+    stadion: sum(stadion),
+    agones: sum(agones),
+    isAboutTheSame: couldBeChance(stadion.map((lost, day) => lost - (agones[day] ?? 0))),
+  };
 }
 
 /** Agones has the better of its default and its tuned result. */
