@@ -36,7 +36,7 @@ const WARNINGS = {
   imageName: "names an Agones image and has no effect; Stadion's image name is used",
   ignoredTag: "is an Agones version and has no effect; set it to the tag of your Stadion images",
   suspectTag: "looks like an Agones version, but must be the tag of your Stadion images",
-  countsOff: "CountsAndLists=false turns off counters and lists, which Agones 1.62 and later always keep on",
+  countsOff: "CountsAndLists=false turns off counters and lists, so manifests that use them are rejected",
   noReplicas: "is 0, which can stop game servers from being created or allocated",
   nullReplicas: "is null, so the default applies until Helm finds a HorizontalPodAutoscaler for the Deployment",
   noListener: "neither http nor grpc is enabled, so the allocator is not installed",
