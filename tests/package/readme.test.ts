@@ -1,4 +1,4 @@
-/** Follows the README from its top to the installation on Kubernetes, in a new clone. */
+/** Follows the README in a new clone. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -32,7 +32,7 @@ test.runIf(canUnshare)("the README's local commands and code work in order", asy
     return out;
   };
 
-  const [page = ""] = readFileSync(join(cwd, "README.md"), "utf8").split("## Install on Kubernetes");
+  const page = readFileSync(join(cwd, "README.md"), "utf8");
   const [first, ...blocks] = page.matchAll(/([^\n]*)\n\n```(\w+)\n(.*?)^```$/gms);
   // That block's other command is `npm test`, which has its own job. The installation needs the outside network.
   const [start = ""] = first?.[3]?.split("#") ?? [];
@@ -47,17 +47,18 @@ test.runIf(canUnshare)("the README's local commands and code work in order", asy
       writeFileSync(join(cwd, /`(.+?)`/.exec(introduction)?.[1] ?? ""), code);
       continue;
     }
-    for (const script of code.split(/^(npx stadion dashboard.*|kubectl .*)$/m)) {
-      if (script.startsWith("npx stadion dashboard")) {
-        const dashboard = beside(script);
-        await dashboard.prints(/http:\/\//);
-        dashboard.ctrlC();
-        await dashboard.ended;
-      } else if (hasKubectl || !script.startsWith("kubectl")) output += await succeeds(beside(script));
-    }
+    output += await succeeds(beside(code));
   }
   expect(output).toMatch(/Welcome to dunes\s+Completed\n/);
-  await succeeds(beside("npx stadion rollout status packaged-game"));
+  const dashboard = beside("npx stadion dashboard");
+  await dashboard.prints(/http:\/\//);
+  dashboard.ctrlC();
+  await dashboard.ended;
+  if (hasKubectl) await succeeds(beside("kubectl --kubeconfig .stadion/kubeconfig get fleets"));
+  // The guide's `stadion` command finds the cluster from outside the clone.
+  const guide = readFileSync(join(cwd, "docs/guides/running-locally.md"), "utf8");
+  const [, getCommand] = /## Get the `stadion` command.*?```sh\n(.*?)```/s.exec(guide) ?? [];
+  await succeeds(beside(`export HOME="$PWD/home"\n${getCommand}cd /\nstadion rollout status packaged-game`));
   // Under the first fleet's name, the manifest's servers replace those of `run`, and serve the same matchmaker.
   const manifest = "examples/arena/fleet.yaml";
   await succeeds(beside(`sed -i s/packaged-game/my-game/ ${manifest}; npx stadion apply -f ${manifest}`));

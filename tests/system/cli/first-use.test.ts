@@ -55,7 +55,7 @@ test.concurrent("with the guide's copied builds, an undo brings back the old ass
   const build = gameFolder("project/build");
   const stadion = `"${process.execPath}" "${STADION}" --data-dir "${cluster.dataDir}"`;
   const script = recipe("running-locally.md", "Make a release that you can roll back").replace(
-    "npx stadion run",
+    "stadion run",
     `${stadion} run --protocol TCP --ready-on-port`,
   );
   for (const number of ["41", "42"]) {
