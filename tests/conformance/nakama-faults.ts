@@ -138,6 +138,8 @@ class Run {
     assert.deepEqual(Object.keys(await objectsIn("results")).sort(), idsOf(this.#ended.keys()));
     assert.deepEqual(Object.keys(await objectsIn(OPEN_MATCHES)).sort(), idsOf(this.#running));
     assert.deepEqual(await coins(), refunds);
+    const badLines = this.log.split("\n").filter((line) => BAD_LOG_LINE.test(line));
+    assert.deepEqual(badLines, []);
     console.log(`${this.#ended.size} ends were heard, and ${this.#running.size} matches go on`);
   }
 
@@ -202,7 +204,6 @@ export async function playThroughFaults(cluster: NakamaCluster, modules: string)
   await run.check();
   assert.equal((await drain.ended).code, 0);
 
-  assert.doesNotMatch(run.log, BAD_LOG_LINE);
   const heard = [...run.log.matchAll(/has ended: (\w+ \(\w+\))/g)].map(([, outcome]) => outcome);
   for (const [outcome, all] of Map.groupBy(heard, String)) console.log(`${outcome}: ${all.length}`);
 }
