@@ -2,8 +2,8 @@
 import { toJson } from "@bufbuild/protobuf";
 import { arrivingNow, type Caller, newCall } from "#allocation/call.ts";
 import { failureOf } from "#allocation/failure.ts";
-import { requestFromJson } from "#allocation/matches/check-request.ts";
 import { type Method, outputOf, type ServeMatches } from "#allocation/matches/service.ts";
+import { requestFromJson } from "#allocation/matches/validate.ts";
 import { toCause } from "#api/allocation/error-info.ts";
 import { MAX_WAIT_SECONDS } from "#api/allocation/limits.ts";
 import { matchCallAt } from "#api/allocation/resources.ts";

@@ -1,7 +1,7 @@
 /** The match services of other clusters, with replies that a test writes. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import type { Place } from "#allocation/matches/clusters.ts";
-import { resolution } from "#allocation/matches/match-message.ts";
+import type { Place } from "#allocation/matches/clusters/places.ts";
+import { resolution } from "#allocation/matches/messages.ts";
 import { type MatchCall, type Method, outputOf, refusal } from "#allocation/matches/service.ts";
 import { type MatchRequest, MatchServerSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";

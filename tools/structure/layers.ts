@@ -92,6 +92,16 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     why: "is in another folder, which allocation/protocol may not import",
   },
   {
+    from: /^allocation\/matches\/local\//,
+    to: /^allocation\/matches\/(clusters|steps)\//,
+    why: "is built on the service of one cluster, so matches/local may not import it",
+  },
+  {
+    from: /^allocation\/matches\/clusters\//,
+    to: /^allocation\/matches\/(local|steps)\//,
+    why: "may not be imported by matches/clusters, which reaches every cluster through a Place",
+  },
+  {
     from: /^(?!rules\/match\/)/,
     to: /^rules\/match\/(allocate|edit|reset)\.ts$/,
     why: "changes the state of a match, which other modules do through transition()",

@@ -28,6 +28,7 @@ describe("import directions", () => {
     ["bin/a.ts", 'await import("#cluster/store/store.ts");'],
     ["allocation/serve/a.ts", 'import "./access.ts"; import "../protocol/request.ts";'],
     ["allocation/protocol/a.ts", 'import "./request.ts"; import "../outcome.ts";'],
+    ["allocation/matches/steps/a.ts", 'import "../clusters/places.ts"; import "../service.ts";'],
     ["kube/a.test.ts", 'import { x } from "#cluster/apiserver/server.ts";'],
     ["controllers/decide-x.ts", 'import { y } from "./decide-y.ts"; import { x } from "#api/agones/fleet/fleet.ts";'],
   ])("%s may contain %s", (path, text) => {
@@ -50,6 +51,10 @@ describe("import directions", () => {
     ["allocation/route/a.ts", 'import "#allocation/processor/protocol.ts";', "belongs to a listener"],
     ["allocation/pipeline.ts", 'import "./serve/access.ts";', "belongs to a listener"],
     ["allocation/protocol/a.ts", 'import "../keys/key-record.ts";', "allocation/protocol may not import"],
+    ["allocation/matches/local/a.ts", 'import "../clusters/places.ts";', "matches/local may not import"],
+    ["allocation/matches/local/a.ts", 'import "../steps/await-load.ts";', "matches/local may not import"],
+    ["allocation/matches/clusters/a.ts", 'import "../local/joins.ts";', "may not be imported by matches/clusters"],
+    ["allocation/matches/clusters/a.ts", 'import "../steps/await-load.ts";', "may not be imported by matches/clusters"],
     ["elsewhere/a.ts", "export {};", "is not in any module of tools/structure/layers.ts"],
   ])("%s may not contain %s", (path, text, why) => {
     expect(violations(path, text)).toEqual([expect.stringContaining(why)]);

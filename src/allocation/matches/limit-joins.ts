@@ -2,8 +2,8 @@
 import { DEFAULT_MAX_API_WAITS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { currentLimit, type Limit, SharedLimit } from "../admit/request-limits.ts";
 import { overloaded, Refusal } from "../failure.ts";
-import { checkRequest } from "./check-request.ts";
 import type { Handler } from "./service.ts";
+import { checkRequest } from "./validate.ts";
 
 /** Any join may have to wait for a load, so the limits are those of requests with `loadSeconds`. */
 export function limitJoins(

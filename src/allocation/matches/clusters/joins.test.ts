@@ -1,0 +1,125 @@
+/** `JoinMatch` and the filter `freeSeats` in clusters that reach each other over gRPC. */
+import { expect, test } from "vitest";
+import { badRequest } from "#api/meta/status.ts";
+import { aborted } from "#runtime/runnable.ts";
+import { openLinkedClusters as open } from "#tests/controller-harness/linked-clusters.ts";
+import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { failure, Refusal } from "../../failure.ts";
+import type { ServeMatches } from "../service.ts";
+
+const match = { fleet: "arena", matchId: "m-1" };
+const ANA = { players: ["ana"] };
+const seats = (...addValues: string[]) => ({ lists: { players: { addValues, holdSeconds: 30 } } });
+
+/** `intercept` can take the place of `asia`'s match service for a call. Its peers may only allocate there. */
+async function openWith(intercept: (...all: Parameters<ServeMatches>) => Promise<never> | undefined) {
+  const opened: Awaited<ReturnType<typeof open>> = await open({
+    matches: (...all) => intercept(...all) ?? opened.asia.matches(...all),
+    clientPermissions: undefined,
+  });
+  const seatedOn = async (name: string) =>
+    (await (name.endsWith("asia") ? opened.asia : opened.us).get(name)).status?.lists?.players?.values ?? [];
+  return { ...opened, seatedOn };
+}
+
+test("a match in another region is joined by every name, with only the right to allocate there", async () => {
+  const { call, asia, us, seatedOn } = await openWith(() => undefined);
+  const { gameServerName, metadata } = await asia.allocate({ matchId: "m-1" });
+  const result = { gameServerName, matchUid: metadata?.annotations?.["stadion.dev/match-id"] };
+  const world = await asia.allocate({ exclusiveKey: "castle", matchId: "visit" });
+  for (const [at, name] of [match, { matchId: "m-1" }, result, { ...result, region: "asia" }].entries())
+    expect(await call("joinMatch", { ...name, players: [`${at}`] })).toMatchObject({ ...result, region: "asia" });
+  for (const [at, name] of [{ world: "castle" }, { matchId: "visit" }].entries())
+    await call("joinMatch", { ...name, players: [`${at}`] });
+  expect([await seatedOn(gameServerName), await seatedOn(world.gameServerName)]).toEqual([[..."0123"], [..."01"]]);
+  expect(us.asked.map(({ method }) => method)).not.toContain("joinMatch");
+  await expect(call("joinMatch", { ...match, players: [..."abcde"] })).rejects.toThrow(/^MATCH_FULL: .* 4 of 8/);
+  await expect(call("joinMatch", { ...match, ...ANA, list: "crew" })).rejects.toThrow(/^INVALID_REQUEST: .*"crew"/);
+  await expect(call("joinMatch", { matchId: "m-2", ...ANA })).rejects.toThrow("MATCH_NOT_FOUND");
+  // Its own cluster has no policy for that region.
+  await asia.call("joinMatch", { ...result, region: "asia", ...ANA });
+  await asia.call("endMatch", match);
+  await expect(call("joinMatch", { ...match, ...ANA })).rejects.toThrow("SERVER_ENDED");
+});
+
+test("an ID leads to its replacement in another region, even if the lost server's cluster was not told", async () => {
+  const { call, us, asia, seatedOn } = await openWith(() => undefined);
+  const lost = await us.allocate({ matchId: "m-1" });
+  const { gameServerName } = await asia.allocate({ matchId: "m-1", excludeServers: [lost.gameServerName] });
+  expect(await call("joinMatch", { ...match, ...ANA })).toMatchObject({ gameServerName });
+  expect(await seatedOn(lost.gameServerName)).toEqual([]);
+});
+
+test("a region that is down refuses only the matches that it may have", async () => {
+  const { call, us, asia } = await open();
+  await us.allocate({ matchId: "m-1" });
+  await asia.allocate({ matchId: "m-2" });
+  await asia.service.close(0);
+  expect(await call("joinMatch", { ...match, ...ANA })).toMatchObject({ region: "us" });
+  await us.call("endMatch", match);
+  for (const name of [match, { matchId: "m-2" }, { matchId: "m-2", region: "asia" }, { world: "castle" }])
+    await expect(call("joinMatch", { ...name, ...ANA })).rejects.toThrow(/^UNAVAILABLE: cluster "asia"/);
+});
+
+test("a join whose response is lost is not reported as refused", async () => {
+  const caller = new AbortController();
+  const { call, asia, seatedOn } = await openWith((method, request, own) =>
+    method === "joinMatch" && !caller.signal.aborted
+      ? asia.matches(method, request as never, own).then(async () => {
+          caller.abort();
+          await aborted(own.signal);
+          throw own.signal.reason;
+        })
+      : undefined,
+  );
+  const { gameServerName } = await asia.allocate({ matchId: "m-1" });
+  await expect(call("joinMatch", { ...match, ...ANA }, { signal: caller.signal })).rejects.toThrow("OUTCOME_UNKNOWN");
+  await call("joinMatch", { ...match, ...ANA });
+  expect(await seatedOn(gameServerName)).toEqual(["ana"]);
+});
+
+test("a load in another region is waited for", async () => {
+  const arrival = Promise.withResolvers<void>();
+  const { call, asia } = await openWith((method) => void (method === "joinMatch" && arrival.resolve()));
+  const allocating = asia.allocate({ matchId: "m-1", loadSeconds: 60 });
+  const { gameServerName } = await eventually(() => asia.call("getMatch", match), { every: 5 });
+  const joining = call("joinMatch", { ...match, ...ANA });
+  await arrival.promise;
+  await editServer(asia.client, gameServerName, {}, LOADED);
+  expect(await Promise.all([joining, allocating])).toMatchObject([{ address: "10.0.0.1" }, { loaded: true }]);
+});
+
+/** Responds as 0.8.0 does, but lists for any caller. */
+const asEarlierRelease = (...[method, request]: Parameters<ServeMatches>): Promise<never> | undefined => {
+  if (method === "joinMatch" || method === "locateMatch")
+    return Promise.reject(new Refusal(failure("Unimplemented", method, { info: { reason: "BAD_POLICY" } })));
+  return "freeSeats" in request && request.freeSeats > 0
+    ? Promise.reject(badRequest("unknown field number 9"))
+    : undefined;
+};
+
+test("a cluster of an earlier release refuses its own matches, and delays no other", async () => {
+  const { call, us, asia, seatedOn } = await openWith(asEarlierRelease);
+  const { gameServerName } = await us.allocate({ matchId: "m-1" });
+  await asia.allocate({ matchId: "m-2" });
+  await call("joinMatch", { ...match, ...ANA });
+  await expect(call("joinMatch", { matchId: "typo", ...ANA })).rejects.toThrow("MATCH_NOT_FOUND");
+  await asia.allocate({ matchId: "m-1", excludeServers: [gameServerName] });
+  for (const name of [match, { matchId: "m-2" }, { world: "castle" }])
+    await expect(call("joinMatch", { ...name, players: ["ben"] })).rejects.toThrow(/^BAD_POLICY: cluster "asia"/);
+  expect(await seatedOn(gameServerName)).toEqual(["ana"]);
+});
+
+test("a list is filtered by free seats even for a cluster that does not know the filter", async () => {
+  const { call, us, asia } = await open({ matches: (...all) => asEarlierRelease(...all) ?? asia.matches(...all) });
+  for (const { allocate } of [us, asia]) for (const party of ["1234567", "1"]) await allocate(seats(...party));
+  await eventually(
+    async () =>
+      expect(await call("listMatches", { freeSeats: 2 })).toMatchObject({
+        matches: Array(2).fill({ lists: { players: { count: 1 } } }),
+        unreachable: [],
+      }),
+    { every: 5 },
+  );
+});

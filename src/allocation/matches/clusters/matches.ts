@@ -1,0 +1,243 @@
+import type {
+  AbandonLoadResponse,
+  CheckMatchesRequest,
+  CheckMatchesResponse,
+  ConfirmMatchResponse,
+  EndMatchResponse,
+  ListMatchesRequest,
+  ListMatchesResponse,
+  MarkMatchResponse,
+  Match,
+  MatchRequest,
+  ResolveMatchResponse,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isExact } from "#rules/match/decide-match.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { mergePages, resolution } from "../messages.ts";
+import {
+  ambiguous,
+  checkOneFleet,
+  DEFAULT_PAGE_SIZE,
+  type Handlers,
+  type Input,
+  type MatchCall,
+  type Method,
+  notFound,
+  type ServeMatches,
+} from "../service.ts";
+import { askPlaces, type Failed, type Replies, replyOf, type Send } from "./ask.ts";
+import { decideRank, isById } from "./decide-replies.ts";
+import { EarlyConfirmation } from "./early-confirmation.ts";
+import { checkClusters } from "./ends.ts";
+import { MatchFinder } from "./find.ts";
+import type { FindPlaces, Place } from "./places.ts";
+
+/** How the calls of one confirmation reach the places. */
+interface Confirming {
+  /** The place of each current server, by the server's name. */
+  readonly homes: Map<string, Place>;
+  readonly send?: Send<"confirmMatch"> & Send<"resolveMatch">;
+}
+
+const isOutage = ({ reason }: Failed): boolean => reason === "UNAVAILABLE" || reason === "OVERLOADED";
+const unreachableIn = (errors: readonly Failed[]): string[] =>
+  errors.filter(isOutage).map(({ place }) => place.cluster);
+/** Whether the match is over everywhere. After any other end, such as a crash, it may go on in another cluster. */
+const isOver = ({ result, endReason }: EndMatchResponse): boolean =>
+  result === "Ended" || ["MatchEnded", "Completed"].includes(endReason);
+
+/**
+ * Serves the match service for all clusters: it sends each call to every `Place` of the namespace, and combines the replies.
+ * It keeps nothing between calls. A call that rejects may have taken effect in some places, and is safe to repeat.
+ */
+export class AcrossClusters implements Handlers {
+  readonly #local: ServeMatches;
+  readonly #placesOf: FindPlaces;
+  readonly #finder: MatchFinder;
+  readonly #clock: Clock;
+
+  constructor(local: ServeMatches, placesOf: FindPlaces, clock: Clock) {
+    this.#local = local;
+    this.#placesOf = placesOf;
+    this.#finder = new MatchFinder(local, placesOf, clock);
+    this.#clock = clock;
+  }
+
+  getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    return this.#finder.find(request, call);
+  }
+
+  /** Merges one page from each cluster into one page. Clusters that fail are listed in `unreachable`. */
+  async listMatches(request: ListMatchesRequest, call: MatchCall): Promise<ListMatchesResponse> {
+    const places = await this.#placesOf(request, call);
+    const question = { method: "listMatches", request, cacheOnly: true } as const;
+    const { values, errors } = await askPlaces(places, question, call, this.#clock);
+    if (values.length === 0) throw errors[0]?.error;
+    const pages = values.map(({ place, value }) => ({ ...value, region: place.region }));
+    const page = mergePages(pages, request.pageSize || DEFAULT_PAGE_SIZE);
+    return { ...page, unreachable: errors.map(({ place }) => place.cluster) };
+  }
+
+  checkMatches(request: CheckMatchesRequest, call: MatchCall): Promise<CheckMatchesResponse> {
+    return checkClusters(this.#placesOf, request, call);
+  }
+
+  /**
+   * Confirms the match wherever it runs. Once one cluster has done so, another's outage fails the call only if it has
+   * the current server.
+   */
+  async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
+    const places = await this.#finder.placesOfMatch(request, call);
+    const { homes, send }: Confirming =
+      isById(request) && (places.length > 1 || request.generation > 0)
+        ? await this.#withGeneration(places, request, call)
+        : { homes: new Map() };
+    const isFound = ({ gameServerName }: ConfirmMatchResponse): boolean => {
+      homes.delete(gameServerName);
+      return homes.size === 0;
+    };
+    const { values, errors } = await askPlaces<"confirmMatch">(
+      places,
+      { method: "confirmMatch", request, send, isFound },
+      call,
+      this.#clock,
+    );
+    const response = values[0]?.value;
+    if (response && !isById(request)) return response;
+    const ended = errors.filter(({ reason }) => reason === "SERVER_ENDED");
+    if (ended[0] && isExact(request)) throw ended[0].error;
+    const isExcused = (each: Failed): boolean => isOutage(each) && ![...homes.values()].includes(each.place);
+    const unsure = errors.filter((each) => !ended.includes(each) && !(response && isExcused(each)));
+    const failure = await this.#finder.blockingFailure(unsure, { type: "nothing" }, request, call, send);
+    if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
+    throw (failure ?? ended[0] ?? errors[0])?.error ?? notFound(request);
+  }
+
+  /**
+   * Ends the match wherever it runs. Once it is over, or its server has refused, a cluster's failure counts only if that
+   * cluster is known to run it.
+   */
+  async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
+    const places = await this.#finder.placesOfMatch(request, call);
+    const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
+    const isFinal = (each: EndMatchResponse): boolean => (isById(request) ? isOver(each) : each.result === "Ended");
+    const question = { method: "endMatch", request: narrowed, isFound: isFinal } as const;
+    const { values, errors } = await askPlaces(places, question, call, this.#clock);
+    const replies = values.map(({ value }) => value).sort((a, b) => b.generation - a.generation);
+    const withResult = (result: string) => replies.find((each) => each.result === result);
+    const response = withResult("Ended") ?? withResult("AlreadyEnded");
+    if (response && !isById(request)) return response;
+    const shared = errors.find(({ reason }) => reason === "SERVER_SHARED");
+    if (shared) {
+      const others = isById(request) ? await this.#withoutOutages(errors, narrowed, call) : [];
+      throw (others.find(isOutage) ?? shared).error;
+    }
+    const type = response && isOver(response) ? "over" : "nothing";
+    const unsure = type === "over" ? await this.#withoutOutages(errors, narrowed, call) : errors;
+    const failure = await this.#finder.blockingFailure(unsure, { type }, narrowed, call);
+    if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
+    if (errors[0] || !values[0]) throw (failure ?? errors[0])?.error;
+    return values[0].value;
+  }
+
+  /** Removes outages from `errors`, except those of clusters whose cache says that they run the match. */
+  async #withoutOutages(errors: readonly Failed[], request: MatchRequest, call: MatchCall): Promise<Failed[]> {
+    const responsive = errors.filter((each) => isOutage(each) && !each.isSilent && each.place.lookups === "all");
+    const replies = await Promise.all(responsive.map(({ place }) => this.#resolve([place], request, call)));
+    const homes = responsive.filter((_, at) => replies[at]?.values[0]?.value.state === "Running");
+    return errors.filter((each) => !isOutage(each) || homes.includes(each));
+  }
+
+  /** Lists the servers of a match ID in all clusters that respond, and names the current one. */
+  async resolveMatch(request: MatchRequest, call: MatchCall): Promise<ResolveMatchResponse> {
+    const { values } = await this.#resolve(await this.#placesOf(request, call), request, call);
+    const servers = values.flatMap(({ value }) => value.servers);
+    checkOneFleet(
+      request,
+      servers.filter(({ state }) => state === "Running"),
+    );
+    return resolution(servers);
+  }
+
+  /** Writes a mark on one server, in whichever cluster has it. */
+  async markMatch(request: MatchRequest, call: MatchCall): Promise<MarkMatchResponse> {
+    const question = { method: "markMatch", request, isFound: () => true } as const;
+    const { values, errors } = await askPlaces(await this.#placesOf(request, call), question, call, this.#clock);
+    if (values[0]) return values[0].value;
+    throw errors[0]?.error ?? notFound(request);
+  }
+
+  /** Asks each place's cache for the servers of a match ID, within a third of the remaining time. */
+  #resolve(
+    places: readonly Place[],
+    request: MatchRequest,
+    call: MatchCall,
+    early?: EarlyConfirmation,
+  ): Promise<Replies<ResolveMatchResponse>> {
+    const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
+    const isFound = (reply: ResolveMatchResponse, place: Place): boolean => {
+      early?.add(reply, place);
+      return reply.state === "Running";
+    };
+    return askPlaces(places, { method: "resolveMatch", request, cacheOnly: true, isFound }, brief, this.#clock);
+  }
+
+  /** Finds the current server, so that each request can carry its generation and nonce. */
+  async #withGeneration(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Confirming> {
+    // A request that names its server marks no other as replaced.
+    const early = new EarlyConfirmation(this.#clock, request.generation, ({ gameServerName, matchUid }, place) => {
+      const named = { ...request, gameServerName, matchUid };
+      return askPlaces([place], { method: "confirmMatch", request: named, isFound: () => true }, call, this.#clock);
+    });
+    const replies = await this.#resolve(places, request, call, early);
+    early.stop();
+    const running = replies.values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
+    const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
+    const current = decideRank(request, resolution(running));
+    const homes = new Map<string, Place>();
+    for (const place of places) {
+      const reply = replyOf(replies, place);
+      if (reply?.state === "Running" && reply.generation >= current.generation) homes.set(reply.gameServerName, place);
+    }
+    // A cluster that has not named its servers may not know generations. One that has just recovered may have a leaked server.
+    const respondsLate = async (place: Place, own: MatchCall): Promise<boolean> =>
+      Boolean(request.fleet && current.generation) && (await this.#resolve([place], request, own)).values.length > 0;
+    const send = async <M extends Method>(place: Place, method: M, sent: Input<M>, own: MatchCall) => {
+      const isRanked = isOneMatch && (replyOf(replies, place) || (await respondsLate(place, own)));
+      const { generation, nonce } = isRanked ? current : { generation: 0, nonce: "" };
+      return place.serve(method, { ...sent, generation, nonce }, own);
+    };
+    return { homes, send };
+  }
+
+  /** Waits for a load in this cluster only, because its caller knows which cluster has the server. */
+  awaitLoad(request: MatchRequest, call: MatchCall): Promise<Match> {
+    return this.#local("awaitLoad", request, call);
+  }
+
+  locateMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    return this.#local("locateMatch", request, call);
+  }
+
+  abandonLoad(request: MatchRequest, call: MatchCall): Promise<AbandonLoadResponse> {
+    return this.#local("abandonLoad", request, call);
+  }
+
+  /**
+   * Adds the fleet or match UID to a request that could mean several matches, and rejects if more than one is found. Ended matches
+   * count, so that a repeated call does not end the next one.
+   */
+  async #narrow(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<MatchRequest> {
+    if (isExact(request) || (request.matchId && request.fleet)) return request;
+    const { values, errors } = await askPlaces(places, { method: "getMatch", request }, call, this.#clock);
+    if (errors[0]) throw errors[0].error;
+    const matches = values.map(({ value }) => value);
+    checkOneFleet(request, matches);
+    if (!request.matchId && new Set(matches.map(({ gameServerName, matchUid }) => gameServerName + matchUid)).size > 1)
+      throw ambiguous(request, "region");
+    return {
+      ...request,
+      ...(request.matchId ? { fleet: matches[0]?.fleet ?? "" } : { matchUid: matches[0]?.matchUid ?? "" }),
+    };
+  }
+}
