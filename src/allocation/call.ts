@@ -1,7 +1,10 @@
 /** Everything about a request that is not in its body. The listener makes it, and later steps can only narrow it. */
 
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import { hash } from "node:crypto";
+import { CALL_ID, FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
+import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { matchIdIn } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { Refusal, SHUTTING_DOWN, statusFailure } from "./failure.ts";
@@ -100,6 +103,17 @@ export function newCall({ spec }: Pick<GameServerAllocation, "spec">, source: Ca
     dryRun,
     caller,
   };
+}
+
+/** Tells the retries of a call from a later repeat of its key. Undefined if nothing does, or if the request holds no seats. */
+export function seatingCallOf(spec: GameServerAllocationSpec, hint: CallHint | undefined): string | undefined {
+  if (!Object.values(spec.lists ?? {}).some(({ holdSeconds }) => holdSeconds)) return undefined;
+  if (spec.idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX)) return spec.idempotencyKey;
+  const forwarded = spec.multiClusterSetting?.policySelector?.matchLabels?.[CALL_ID];
+  // All calls for a match have the same ID.
+  const id = matchIdIn(spec.metadata) && !spec.exclusiveKey ? undefined : hint?.id;
+  // A label's value is shorter than an ID can be, and has stricter rules.
+  return forwarded ?? hint?.nonce ?? (id && hash("sha256", id).slice(0, 32));
 }
 
 /** The `waitSeconds` for passing a request on to another process. */

@@ -9,6 +9,7 @@ import { withMatchId } from "#rules/allocation/request-match-id.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
 import type { RestorePause } from "./admit/restore-pause.ts";
+import type { AllocationEngine } from "./engine.ts";
 import type { FindPlaces } from "./matches/clusters/places.ts";
 import { limitJoins } from "./matches/limit-joins.ts";
 import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
@@ -24,7 +25,6 @@ import { type ApiCheck, apiCheck } from "./route/api-check.ts";
 import type { ClusterOptions } from "./route/cluster-monitor.ts";
 import { multiCluster } from "./route/multi-cluster.ts";
 import { UnknownNames, type UnknownNamesOptions } from "./select/unknown-names.ts";
-import type { AllocationEngine } from "./write/engine.ts";
 
 type EntryOptions = RequestLimitOptions & ObserverOptions & StoreFailureOptions & { readonly gates: FeatureGates };
 export type PipelineOptions = EntryOptions & ClusterOptions & UnknownNamesOptions;

@@ -12,8 +12,8 @@ import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { RestorePause } from "./admit/restore-pause.ts";
+import { AllocationEngine, type EngineOptions } from "./engine.ts";
 import { type Pipeline, type PipelineOptions, pipelineToEngine } from "./pipeline.ts";
-import { AllocationEngine, type EngineOptions } from "./write/engine.ts";
 
 /** How long a new replica waits for the sets' weights. Without them, it takes a rejected version for a normal one. */
 export const WEIGHTS_WAIT_MS = 5000;

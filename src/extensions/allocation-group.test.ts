@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { AllocationEngine } from "#allocation/engine.ts";
 import { overloaded } from "#allocation/failure.ts";
 import { type Allocate, refused } from "#allocation/outcome.ts";
-import { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";

@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
+import type { AllocationEngine } from "#allocation/engine.ts";
 import { noServer } from "#allocation/failure.ts";
 import { refused } from "#allocation/outcome.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
-import type { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { defaultAllocation } from "#api/allocation/defaults.ts";

@@ -1,7 +1,7 @@
 /** Several allocation engines on one API, as in separate processes, and the servers that they allocate. */
 
 import { onTestFinished } from "vitest";
-import { AllocationEngine, type AllocationResult, type EngineOptions } from "#allocation/write/engine.ts";
+import { AllocationEngine, type AllocationResult, type EngineOptions } from "#allocation/engine.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";

@@ -1,9 +1,9 @@
 /** Calls the allocation path as a listener does, and turns failures into errors that a test can match. */
 import { arrivingNow, type Call, type Caller, newCall } from "#allocation/call.ts";
+import type { AllocationEngine } from "#allocation/engine.ts";
 import type { Failure } from "#allocation/failure.ts";
 import { type Allocate, type Failed, reportedInfo, retryAfterSeconds } from "#allocation/outcome.ts";
 import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
-import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";

@@ -5,7 +5,7 @@ import { onTestFinished } from "vitest";
 import { failure, NO_SERVER, overloaded, Refusal } from "#allocation/failure.ts";
 import { allocated, chain, failed, type Outcome, refused } from "#allocation/outcome.ts";
 import { TEST_NAMESPACE } from "#allocation/protocol/test-allocation.ts";
-import { createClusterMetrics } from "#allocation/route/cluster-metrics.ts";
+import { createClusterMetrics } from "#allocation/report/cluster-metrics.ts";
 import { NotServing } from "#allocation/route/endpoint-health.ts";
 import { multiCluster } from "#allocation/route/multi-cluster.ts";
 import type { Endpoint } from "#allocation/route/remote-endpoint.ts";

@@ -1,5 +1,5 @@
 /** Players and game builds for release tests: requests arrive at a steady rate, and each build behaves by its version. */
-import type { AllocationResult } from "#allocation/write/engine.ts";
+import type { AllocationResult } from "#allocation/engine.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -184,7 +184,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   "unranked-rejection": {
     effect: "a set's update is compared with itself",
-    file: "src/allocation/write/engine.ts",
+    file: "src/allocation/engine.ts",
     from: "update: (set, old) => reweigh(set, old, set),",
     to: "update: (set) => reweigh(set, set, set),",
     breaks: ["a rejected build is a last resort"],

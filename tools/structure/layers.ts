@@ -69,6 +69,19 @@ export const TESTS_OF_BENCHMARKS: readonly string[] = [
   "tests/system/fleets/bad-days-results.test.ts",
 ];
 
+/** The parts of `allocation/` below its listeners and its pipeline. Each may import only those after it. */
+const ALLOCATION_ORDER = [
+  "matches/",
+  "route/",
+  "engine.ts",
+  "keys/",
+  "write/",
+  "select/",
+  "admit/",
+  "report/",
+  "protocol/",
+];
+
 /** Imports that are forbidden within a module. Both patterns match paths below `src/`. */
 export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; readonly why: string }[] = [
   {
@@ -81,15 +94,15 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     to: /^allocation\/(serve|processor)\//,
     why: "belongs to a listener, which the rest of allocation may not import",
   },
+  ...ALLOCATION_ORDER.map((part, at) => ({
+    from: new RegExp(`^allocation/${part}`),
+    to: new RegExp(`^allocation/(?!serve/|processor/|${ALLOCATION_ORDER.slice(at).join("|")})([^/]+/|engine\\.ts)`),
+    why: `is not after it in ALLOCATION_ORDER, so allocation/${part.replace("/", "")} may not import it`,
+  })),
   {
-    from: /^allocation\/admit\//,
-    to: /^allocation\/write\//,
-    why: "belongs to the engine, which is built on allocation/admit",
-  },
-  {
-    from: /^allocation\/protocol\//,
-    to: /^allocation\/(?!protocol\/)[^/]+\//,
-    why: "is in another folder, which allocation/protocol may not import",
+    from: /^allocation\/(?!(pipeline|wire-allocator|engine)\.ts$)[^/]+$/,
+    to: /^allocation\/([^/]+\/|engine\.ts)/,
+    why: "is built on the files that all of allocation shares, so they may not import it",
   },
   {
     from: /^allocation\/matches\/local\//,

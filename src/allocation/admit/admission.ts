@@ -3,7 +3,7 @@ import type { GameServerAllocation, GameServerAllocationSpec } from "#api/alloca
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Call } from "../call.ts";
-import { SortedList } from "../select/sorted-list.ts";
+import { SortedList } from "../sorted-list.ts";
 import { RecentFleets, Tally } from "./counts.ts";
 import { fleetsOf, type Job, type JobQueue, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
 import { Lane } from "./lane.ts";

@@ -1,11 +1,12 @@
 /** What admission knows about a request, and how long the request may queue. */
+import { hash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { stringifyJson } from "#api/meta/json.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Call, Timing } from "../call.ts";
 import { overloaded, Refusal } from "../failure.ts";
-import { keyOf } from "../select/select.ts";
-import type { SortedList } from "../select/sorted-list.ts";
+import type { SortedList } from "../sorted-list.ts";
 
 /** A request that needs a slot for API calls. */
 export interface Job {
@@ -43,6 +44,12 @@ const reserveMs = (budgetMs: number): number => Math.min(Math.max(0, budgetMs) /
 /** The end of the time that a request may spend in queues, all together. */
 export const queueDeadline = ({ arrived, deadline }: Timing): Deadline =>
   deadline.minus(reserveMs(deadline.at - arrived));
+
+/** Keys outlive their request, so long ones are hashed. */
+export function keyOf(value: object): string {
+  const json = stringifyJson(value);
+  return json.length > 512 ? hash("sha256", json) : json;
+}
 
 /** Identifies the fleets that a request selects: by name if its selectors have one, and otherwise by their labels. */
 export function fleetsOf(namespace: string, { selectors = [] }: GameServerAllocationSpec): string {

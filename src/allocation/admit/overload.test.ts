@@ -14,8 +14,8 @@ import {
   serverOf,
 } from "#tests/controller-harness/allocation.ts";
 import { editServer } from "#tests/controller-harness/matches.ts";
+import type { EngineOptions } from "../engine.ts";
 import { SHUTTING_DOWN } from "../failure.ts";
-import type { EngineOptions } from "../write/engine.ts";
 
 /** An engine whose server updates take `latency.ms`, and callers that disconnect after a timeout. */
 async function slowApi(servers: number, ms: number, options: Partial<EngineOptions> = {}) {

@@ -2,7 +2,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { MAX_PENDING_REQUESTS } from "#api/allocation/limits.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { DemandPublisher, type DemandPublisherOptions } from "../report/demand-publisher.ts";
-import { SortedList } from "../select/sorted-list.ts";
+import { SortedList } from "../sorted-list.ts";
 
 /** The callers of one fleet are told to come back at about this rate, so that their retries leave the API server time for other work. */
 const RETRIES_PER_SECOND = 200;

@@ -8,7 +8,7 @@ import { matchIdIn } from "#rules/match/names.ts";
 import { isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { Refusal, statusFailure } from "../failure.ts";
-import type { Ticket } from "../write/ticket.ts";
+import type { Ticket } from "../select/ticket.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 
 /** A confirmation that can never succeed. */

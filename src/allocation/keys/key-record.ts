@@ -20,16 +20,15 @@ import { quoted } from "#api/meta/quote.ts";
 import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { decideKey, type KeyState } from "#rules/allocation/decide-key.ts";
-import type { AllocationResult } from "#rules/allocation/response.ts";
 import { matchIdIn } from "#rules/match/names.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import type { Admission, CallKind, Requester } from "../admit/admission.ts";
+import { seatingCallOf } from "../call.ts";
 import { failure, overloaded, Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
-import { seatingCallOf } from "./renew-seats.ts";
 import { isRepeat, type RequestHashes, requestHashes } from "./request-hash.ts";
 
 export interface KeyContext {
@@ -277,18 +276,3 @@ const resultOf = ({ metadata: { name, namespace, uid, labels, annotations }, sta
   stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status });
 
 const nounOf = (purpose: KeyPurpose): string => (purpose === "world" ? "world name" : "idempotency key");
-
-/** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
-export interface Key {
-  /** The API calls that `record` makes. */
-  readonly calls: number;
-  /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
-  check?(isRetry: boolean): Promise<AllocationResult | undefined>;
-  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
-  record(server: GameServer): Promise<string | undefined>;
-  finish(result: AllocationResult): Promise<void>;
-  /** The request was refused, and no write of it was applied. */
-  withdraw?(): Promise<void>;
-  /** Some request may have written a server for the key. */
-  readonly mayHoldServer?: boolean;
-}

@@ -7,7 +7,7 @@ import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { CallKind, Requester } from "../admit/admission.ts";
 import { RETRY_MS } from "../admit/job.ts";
 import { overloaded, Refusal } from "../failure.ts";
-import type { Key } from "./key-record.ts";
+import type { Key } from "../select/ticket.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 
 /** The route step then follows the key. Callers see this only if concurrent requests keep moving it. */

@@ -1,29 +1,14 @@
 /** A hold runs from the allocation, but a call whose response was lost cannot tell its players until a retry succeeds. */
-import { hash } from "node:crypto";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { appendListValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { CALL_ID, FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { seatsMatcher, withRequestedHolds } from "#rules/allocation/hold-seats.ts";
-import { matchIdIn } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { expiredSeats, heldValues, seatHolds } from "#rules/match/seats.ts";
-import type { CallHint } from "../call.ts";
 
 /** A retry within this share of the hold costs no write. */
 const FRESH_SHARE = 0.1;
-
-/** Tells the retries of a call from a later repeat of its key. Undefined if nothing does, or if the request holds no seats. */
-export function seatingCallOf(spec: GameServerAllocationSpec, hint: CallHint | undefined): string | undefined {
-  if (!Object.values(spec.lists ?? {}).some(({ holdSeconds }) => holdSeconds)) return undefined;
-  if (spec.idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX)) return spec.idempotencyKey;
-  const forwarded = spec.multiClusterSetting?.policySelector?.matchLabels?.[CALL_ID];
-  // All calls for a match have the same ID.
-  const id = matchIdIn(spec.metadata) && !spec.exclusiveKey ? undefined : hint?.id;
-  // A label's value is shorter than an ID can be, and has stricter rules.
-  return forwarded ?? hint?.nonce ?? (id && hash("sha256", id).slice(0, 32));
-}
 
 /** True if the game has confirmed one of the request's seats, and still lists that player. */
 export const hasPartyArrived = (spec: GameServerAllocationSpec, server: GameServer): boolean =>

@@ -4,8 +4,8 @@ import { statusError } from "#api/meta/status.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
+import type { Ticket } from "../select/ticket.ts";
 import type { Dispatcher } from "../write/dispatcher.ts";
-import type { Ticket } from "../write/ticket.ts";
 import { type KeyContext, NotRecorded, retrying } from "./key-record.ts";
 
 export interface KeyedContext extends KeyContext {

@@ -11,8 +11,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { readMatch } from "#rules/match/read.ts";
-import type { Ticket, World } from "../write/ticket.ts";
-import type { Key } from "./key-record.ts";
+import type { Key, Ticket, World } from "../select/ticket.ts";
 import { KeyRecord } from "./key-record.ts";
 import type { KeyedContext } from "./with-keys.ts";
 

@@ -4,8 +4,16 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
 import { isOverload } from "../failure.ts";
 import type { Outcome } from "../outcome.ts";
-import { type ClusterMetrics, createClusterMetrics } from "../route/cluster-metrics.ts";
-import type { EngineMetrics } from "../write/engine.ts";
+import { type ClusterMetrics, createClusterMetrics } from "./cluster-metrics.ts";
+
+export interface EngineMetrics {
+  /** A request was allocated a server at this selection, counted from 1. */
+  succeeded(selections: number): void;
+  /** The number of waiting requests changed. */
+  waiting(count: number): void;
+  /** A server was taken from Ready, but its caller did not get the response. */
+  abandoned(): void;
+}
 
 export interface AllocationMetrics extends EngineMetrics {
   readonly clusters: ClusterMetrics;

@@ -2,14 +2,19 @@ import { COORDINATION_API_VERSION, EXPIRES_LABEL, expiryLabels } from "#api/allo
 import type { JsonObject } from "#api/meta/json.ts";
 import { isNamespaceTerminating, isRejected, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
-import { CLUSTERHEALTHREPORTS, type ClusterHealth, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
+import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
+import {
+  CLUSTERHEALTHREPORTS,
+  type ClusterHealth,
+  type ClusterHealthReport,
+  type ClusterState,
+} from "#api/multicluster/health-report.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import { newReplicaId } from "../replica-id.ts";
-import type { ProbedPolicy } from "../route/cluster.ts";
 
 /** A report is renewed while its process runs, so that the report of a dead one expires. */
 const RENEW_MS = 30_000;
@@ -17,6 +22,18 @@ const LIFETIME_MS = 75_000;
 const RETRY_MS = 5000;
 const SWEEP_MS = 10 * 60_000;
 const SHUTDOWN_MS = 1000;
+
+export interface HealthStatus {
+  readonly state: ClusterState;
+  readonly roundTripMs?: number | undefined;
+  /** `at` is in milliseconds since the epoch. */
+  readonly lastError?: { readonly message: string; readonly at: number } | undefined;
+}
+
+export interface ProbedPolicy {
+  readonly policy: GameServerAllocationPolicy;
+  readonly status: HealthStatus;
+}
 
 interface Options {
   readonly client: Client;

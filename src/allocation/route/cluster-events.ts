@@ -3,7 +3,7 @@ import type { GameServerAllocationPolicy as Policy } from "#api/multicluster/gam
 import type { Writer } from "#kube/client.ts";
 import { createEventRecorder, type EventRecorder, type EventRecorderOptions } from "#kube/runtime/event-recorder.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import type { ProbedPolicy } from "./cluster.ts";
+import type { ProbedPolicy } from "../report/health-reporter.ts";
 import { MAX_PROBED_ENDPOINTS } from "./decide-probed.ts";
 
 /** Kubernetes deletes an Event after an hour. */

@@ -1,10 +1,9 @@
 /** What requests and the monitor need of the cluster that a policy names. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Call } from "../call.ts";
 import type { Allocate, Outcome } from "../outcome.ts";
+import type { HealthStatus } from "../report/health-reporter.ts";
 import type { Standing } from "./decide-clusters.ts";
-import type { HealthStatus } from "./endpoint-health.ts";
 
 /** A call's visit to one cluster. */
 export interface Visit extends Call {
@@ -39,9 +38,4 @@ export interface Cluster {
   probe(): void;
   /** Running calls finish. */
   close(): void;
-}
-
-export interface ProbedPolicy {
-  readonly policy: GameServerAllocationPolicy;
-  readonly status: HealthStatus;
 }

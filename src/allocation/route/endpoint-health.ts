@@ -1,10 +1,12 @@
 /** A circuit breaker for one allocator. Probes and the outcomes of real calls both feed it. */
+
 import type { ClusterState } from "#api/multicluster/health-report.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type Failure, isOverload, refusesKeys } from "../failure.ts";
 import { type Outcome, outcomeOfError } from "../outcome.ts";
+import type { HealthStatus } from "../report/health-reporter.ts";
 import type { Standing } from "./decide-clusters.ts";
 
 /** Failures that are further apart are unrelated. */
@@ -29,13 +31,6 @@ const RELAPSE_MS = 30_000;
 const MAX_TESTING_MS = 300_000;
 const MAX_MESSAGE_LENGTH = 300;
 const NEVER = Number.NEGATIVE_INFINITY;
-
-export interface HealthStatus {
-  readonly state: ClusterState;
-  readonly roundTripMs?: number | undefined;
-  /** `at` is in milliseconds since the epoch. */
-  readonly lastError?: { readonly message: string; readonly at: number } | undefined;
-}
 
 export interface HealthOptions {
   readonly clock: Clock;

@@ -3,11 +3,12 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Call } from "../call.ts";
 import { type Allocate, failed, type Outcome } from "../outcome.ts";
+import type { HealthStatus } from "../report/health-reporter.ts";
 import type { ApiCheck } from "./api-check.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
 import { decideShare } from "./decide-time.ts";
-import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
+import { EndpointHealth } from "./endpoint-health.ts";
 
 export interface LocalClusterOptions {
   readonly checkApi: ApiCheck;

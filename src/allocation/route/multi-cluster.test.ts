@@ -26,10 +26,10 @@ import {
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { noServer, overloaded, refusesKeys } from "../failure.ts";
 import { type Allocate, outcomeOfError, refused } from "../outcome.ts";
+import { forwardedRequest } from "../protocol/forwarded-request.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import type { RemoteTimeouts } from "./decide-time.ts";
-import { forwardedRequest } from "./forwarded-request.ts";
 import { withPort } from "./remote-endpoint.ts";
 
 const authority = await createAuthority({ commonName: "clusters", clock: systemClock });

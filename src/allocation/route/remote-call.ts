@@ -6,11 +6,11 @@ import type { Deadline } from "#runtime/deadline.ts";
 import { waitSecondsOf } from "../call.ts";
 import { type Failure, failure, failureOf, isOverload, refusesKeys } from "../failure.ts";
 import { allocated, type Failed, failed, type Outcome, refused } from "../outcome.ts";
+import { forwardedRequest } from "../protocol/forwarded-request.ts";
 import { fromResponse } from "../protocol/response.ts";
 import type { Visit } from "./cluster.ts";
 import { decideShare, type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import type { EndpointHealth } from "./endpoint-health.ts";
-import { forwardedRequest } from "./forwarded-request.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
 
 /** The pause before each round over a cluster's endpoints. */

@@ -7,14 +7,15 @@ import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, failure, Refusal } from "../failure.ts";
 import { type Outcome, outcomeOfError, refused } from "../outcome.ts";
+import { forwardedRequest } from "../protocol/forwarded-request.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
+import type { HealthStatus } from "../report/health-reporter.ts";
 import { expiryOf, type SecretReader } from "./client-secret.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
 import { MAX_PROBED_ENDPOINTS_PER_POLICY } from "./decide-probed.ts";
 import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
-import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
-import { forwardedRequest } from "./forwarded-request.ts";
+import { EndpointHealth } from "./endpoint-health.ts";
 import { RemoteCall, type Route } from "./remote-call.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
 

@@ -8,8 +8,8 @@ import { badPolicy, type Failure, failure } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
 import { refused, type Step } from "../outcome.ts";
+import { isForwarded } from "../protocol/forwarded-request.ts";
 import type { Cluster } from "./cluster.ts";
-import { isForwarded } from "./forwarded-request.ts";
 import { onlyVisit } from "./route-home.ts";
 
 /** The cluster of the request's policy with this cluster name. Rejects if the request may not go there. */

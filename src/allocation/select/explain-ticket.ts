@@ -3,10 +3,10 @@ import type { SelectorExplanation } from "#api/allocation/gameserverallocation.t
 import { clausesFor, explainSelectors, joinClauses } from "#rules/allocation/explain.ts";
 import type { Clause } from "#rules/allocation/selectors.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
-import { fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
 import type { Selected } from "./precedence.ts";
 import type { Matcher } from "./ranking.ts";
+import { fits, type Ticket } from "./ticket.ts";
 
 interface ExplainContext {
   readonly cache: AllocationCache;

@@ -10,8 +10,8 @@ import { openAllocationWorld, requestOf, serverOf } from "#tests/controller-harn
 import { sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
+import { forwardedRequest } from "../protocol/forwarded-request.ts";
 import { fromRequest } from "../protocol/request.ts";
-import { forwardedRequest } from "../route/forwarded-request.ts";
 import { wireAllocator } from "../wire-allocator.ts";
 
 const MAP = { name: "MAP", default: "harbor", pattern: "[a-z]+" };

@@ -4,9 +4,9 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { mayOpenWorld } from "#rules/allocation/named-match.ts";
 import { type Find, findByPrecedence, findByTier } from "#rules/allocation/precedence.ts";
 import { ELIGIBILITY, type Eligibility, isTerminatingMatch, LEAVING } from "#rules/gameserver/eligibility.ts";
-import type { Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
+import type { Ticket } from "./ticket.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";
 
 export interface Selected {

@@ -3,7 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { byName, type Compare, order } from "#api/meta/object-order.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { comparePriorities } from "#rules/gameserver/priorities.ts";
-import { SortedList } from "./sorted-list.ts";
+import { SortedList } from "../sorted-list.ts";
 
 export type Matcher = (server: GameServer) => boolean;
 

@@ -1,9 +1,7 @@
-import { hash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, matchNaming, parameterClauses } from "#rules/allocation/parameters.ts";
@@ -11,18 +9,13 @@ import { avoidsReplaced, avoidsWorlds, isKeptForCheck, selectorMatcher } from "#
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { keyOf } from "../admit/job.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
 import { type Candidate, type Matcher, Ranking } from "./ranking.ts";
 
 /** Random picks to try before listing all matches. */
 const RANDOM_TRIES = 16;
-
-/** Keys outlive their request, so long ones are hashed. */
-export function keyOf(value: object): string {
-  const json = stringifyJson(value);
-  return json.length > 512 ? hash("sha256", json) : json;
-}
 
 const both = (first: Matcher, second: Matcher | undefined): Matcher =>
   second ? (server) => first(server) && second(server) : first;

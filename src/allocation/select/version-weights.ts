@@ -3,9 +3,9 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { fleetKey, fleetOf } from "#rules/fleet/children.ts";
 import { allocationWeight } from "#rules/gameserver/eligibility.ts";
-import type { Ticket } from "../write/ticket.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
 import type { Matcher } from "./ranking.ts";
+import type { Ticket } from "./ticket.ts";
 
 /** Multiples of this, modulo 1, spread evenly, so that even a few allocations follow the weights. */
 const GOLDEN_RATIO = 0.618_033_988_749_895;

@@ -1,4 +1,4 @@
-import type { Ticket } from "./ticket.ts";
+import type { Ticket } from "../select/ticket.ts";
 
 export const MAX_MERGED = 1000;
 

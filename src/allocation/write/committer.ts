@@ -5,8 +5,8 @@ import type { Applied } from "#rules/allocation/apply.ts";
 import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { mayReach } from "../select/precedence.ts";
+import { type ApplyOptions, applyTicket, isWanted, matchesTicket, type Ticket } from "../select/ticket.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
-import { type ApplyOptions, applyTicket, isWanted, matchesTicket, type Ticket } from "./ticket.ts";
 import { liveAttempts, withMarks } from "./write-marks.ts";
 
 export interface CommitterOptions extends WriteContext, ApplyOptions {

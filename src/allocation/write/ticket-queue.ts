@@ -1,9 +1,9 @@
 import type { JobQueue } from "../admit/job.ts";
+import { keyOf } from "../admit/job.ts";
 import type { CandidateIndex } from "../select/candidate-index.ts";
-import { keyOf } from "../select/select.ts";
 import { deleteFrom } from "../select/selector-watches.ts";
-import { SortedList } from "../select/sorted-list.ts";
-import type { Ticket } from "./ticket.ts";
+import type { Ticket } from "../select/ticket.ts";
+import { SortedList } from "../sorted-list.ts";
 
 /**
  * What a queued request needs. `server`: no server matches. `write`: the servers that it could get are being written.

@@ -4,7 +4,7 @@ import { isInMatch } from "#rules/match/read.ts";
 import type { DemandPublisher } from "../report/demand-publisher.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import { deleteFrom } from "../select/selector-watches.ts";
-import type { Ticket } from "./ticket.ts";
+import type { Ticket } from "../select/ticket.ts";
 import { newKeyTags } from "./write-marks.ts";
 
 /** False if no new server can help the request: its world is running, or it only joins a world or a match. */

@@ -3,11 +3,11 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { collectDefaultMetrics, Registry } from "prom-client";
+import { AllocationEngine } from "#allocation/engine.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
-import { AllocationEngine } from "#allocation/write/engine.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import { createAgentClient } from "#cluster/node/agent-client.ts";

@@ -2,8 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { AllocationEngine } from "#allocation/engine.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
-import { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";

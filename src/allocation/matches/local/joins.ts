@@ -7,7 +7,7 @@ import { isReplacedBy } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { queueDeadline } from "../../admit/job.ts";
-import type { JoinServer } from "../../write/engine.ts";
+import type { JoinServer } from "../../engine.ts";
 import { retryDelayMs } from "../../write/guarded-write.ts";
 import { joinFailure, refusedBy } from "../join-errors.ts";
 import { runningMessage } from "../messages.ts";

@@ -22,7 +22,7 @@ import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { deleteFrom } from "../../select/selector-watches.ts";
-import { SortedList } from "../../select/sorted-list.ts";
+import { SortedList } from "../../sorted-list.ts";
 
 /** How long an ended match is remembered. */
 export const ENDED_MS = 3_600_000;

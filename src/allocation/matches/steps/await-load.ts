@@ -16,7 +16,7 @@ import { currentLimit, type Limit, SharedLimit } from "../../admit/request-limit
 import type { Call } from "../../call.ts";
 import { failureOf, overloaded, SHUTTING_DOWN, statusFailure } from "../../failure.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../../outcome.ts";
-import { isForwarded } from "../../route/forwarded-request.ts";
+import { isForwarded } from "../../protocol/forwarded-request.ts";
 import type { FindPlaces } from "../clusters/places.ts";
 import { type Input, LOAD_WAIT_MS, type Output, reasonOf, refusal } from "../service.ts";
 

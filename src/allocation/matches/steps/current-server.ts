@@ -10,7 +10,7 @@ import type { Call } from "../../call.ts";
 import { failureOf } from "../../failure.ts";
 import { endedServerIn } from "../../keys/confirm-claim.ts";
 import { type Allocate, type Outcome, refused, type Step } from "../../outcome.ts";
-import { hasForwardedLabel } from "../../route/forwarded-request.ts";
+import { hasForwardedLabel } from "../../protocol/forwarded-request.ts";
 import type { FindPlaces } from "../clusters/places.ts";
 import { refusal } from "../service.ts";
 import { chainsOf, type KeyChain, type Link } from "./decide-key-chain.ts";

@@ -13,9 +13,8 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
 import type { Job } from "../admit/job.ts";
-import type { Key } from "../keys/key-record.ts";
-import type { CompiledSelector } from "../select/candidate-index.ts";
-import type { SuspectNodes } from "../select/suspect-nodes.ts";
+import type { CompiledSelector } from "./candidate-index.ts";
+import type { SuspectNodes } from "./suspect-nodes.ts";
 
 /** The world that a request names. */
 export interface World extends WorldRequest {
@@ -23,6 +22,21 @@ export interface World extends WorldRequest {
   readonly id: string;
   /** The world had no server when the request last selected one. */
   opens?: boolean;
+}
+
+/** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
+export interface Key {
+  /** The API calls that `record` makes. */
+  readonly calls: number;
+  /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
+  check?(isRetry: boolean): Promise<AllocationResult | undefined>;
+  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
+  record(server: GameServer): Promise<string | undefined>;
+  finish(result: AllocationResult): Promise<void>;
+  /** The request was refused, and no write of it was applied. */
+  withdraw?(): Promise<void>;
+  /** Some request may have written a server for the key. */
+  readonly mayHoldServer?: boolean;
 }
 
 /** An allocation request in the engine. */

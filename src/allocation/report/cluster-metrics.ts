@@ -6,7 +6,7 @@ import {
   type GameServerAllocationPolicy as Policy,
   regionOf,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
-import type { ProbedPolicy } from "./cluster.ts";
+import type { ProbedPolicy } from "./health-reporter.ts";
 
 const RESULTS = ["Allocated", "NoServer", "Overloaded", "Failed", "Down"] as const;
 const LABEL_NAMES = ["namespace", "policy", "cluster_name", "cluster_region"] as const;

@@ -11,8 +11,8 @@ import type {
 import { MAX_WAIT_SECONDS } from "#api/allocation/limits.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Call } from "../call.ts";
-import { seatingCallOf } from "../keys/renew-seats.ts";
-import { toRequest } from "../protocol/request.ts";
+import { seatingCallOf } from "../call.ts";
+import { toRequest } from "./request.ts";
 
 /** No server has this label, so a cluster that does not understand a confirmation or a world finds none. */
 const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";

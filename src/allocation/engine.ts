@@ -25,45 +25,37 @@ import {
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { Admission } from "../admit/admission.ts";
-import { fleetsOf, queueDeadline, RETRY_MS } from "../admit/job.ts";
-import { type Call, hasLeft } from "../call.ts";
-import { failureOf, noServer, statusFailure } from "../failure.ts";
-import { confirmClaim } from "../keys/confirm-claim.ts";
-import { IdempotencyKey } from "../keys/idempotency-key.ts";
-import { type KeyContext, keyContext, StaleRecord } from "../keys/key-record.ts";
-import { PinCheck } from "../keys/one-place.ts";
-import { allocateWithKeys, type KeyedContext } from "../keys/with-keys.ts";
-import { WorldKey } from "../keys/world-key.ts";
-import { type Allocate, allocated, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
-import { newReplicaId } from "../replica-id.ts";
-import { DemandPublisher } from "../report/demand-publisher.ts";
-import { RefusalPublisher } from "../report/refusal-publisher.ts";
-import { AllocationCache } from "../select/allocation-cache.ts";
-import { CandidateIndex } from "../select/candidate-index.ts";
-import { compileSelectors } from "../select/select.ts";
-import { suspectNodes } from "../select/suspect-nodes.ts";
-import { TieBreaker } from "../select/tie-breaker.ts";
-import { VersionWeights } from "../select/version-weights.ts";
-import { worldId } from "../select/world-hosts.ts";
-import { AbandonedServers } from "./abandoned-servers.ts";
-import { Dispatcher } from "./dispatcher.ts";
-import type { Ticket } from "./ticket.ts";
-import { needsServer, WaitingTickets } from "./waiting-tickets.ts";
-import { newWriter } from "./write-marks.ts";
+import { Admission } from "./admit/admission.ts";
+import { fleetsOf, queueDeadline, RETRY_MS } from "./admit/job.ts";
+import { type Call, hasLeft } from "./call.ts";
+import { failureOf, noServer, statusFailure } from "./failure.ts";
+import { confirmClaim } from "./keys/confirm-claim.ts";
+import { IdempotencyKey } from "./keys/idempotency-key.ts";
+import { type KeyContext, keyContext, StaleRecord } from "./keys/key-record.ts";
+import { PinCheck } from "./keys/one-place.ts";
+import { allocateWithKeys, type KeyedContext } from "./keys/with-keys.ts";
+import { WorldKey } from "./keys/world-key.ts";
+import { type Allocate, allocated, failed, type Outcome, outcomeOfError, refused } from "./outcome.ts";
+import { newReplicaId } from "./replica-id.ts";
+import type { EngineMetrics } from "./report/allocation-metrics.ts";
+import { DemandPublisher } from "./report/demand-publisher.ts";
+import { RefusalPublisher } from "./report/refusal-publisher.ts";
+import { AllocationCache } from "./select/allocation-cache.ts";
+import { CandidateIndex } from "./select/candidate-index.ts";
+import { compileSelectors } from "./select/select.ts";
+import { suspectNodes } from "./select/suspect-nodes.ts";
+import type { Ticket } from "./select/ticket.ts";
+import { TieBreaker } from "./select/tie-breaker.ts";
+import { VersionWeights } from "./select/version-weights.ts";
+import { worldId } from "./select/world-hosts.ts";
+import { AbandonedServers } from "./write/abandoned-servers.ts";
+import { Dispatcher } from "./write/dispatcher.ts";
+import { needsServer, WaitingTickets } from "./write/waiting-tickets.ts";
+import { newWriter } from "./write/write-marks.ts";
 
 export type { AllocationResult };
 
 export type JoinServer = (join: Join, call: Call) => Promise<Outcome<ServerResult>>;
-
-export interface EngineMetrics {
-  /** A request was allocated a server at this selection, counted from 1. */
-  succeeded(selections: number): void;
-  /** The number of waiting requests changed. */
-  waiting(count: number): void;
-  /** A server was taken from Ready, but its caller did not get the response. */
-  abandoned(): void;
-}
 
 /** Reports which servers are running, where the stored objects may be out of date. */
 export interface Living {
