@@ -29,7 +29,7 @@ const isClosedByDrain = (server: GameServer): boolean =>
     eligibilityOf(server, "Terminating", undefined) !== ELIGIBILITY.openUntilTermination);
 
 /** A match that a drain has closed offers no seats. */
-export function seatsIn(server: GameServer, name: string): Seats | undefined {
+export function offeredSeats(server: GameServer, name: string): Seats | undefined {
   if (isClosedByDrain(server)) return undefined;
   const list = own(server.status?.lists, name);
   return list && { count: list.values?.length ?? 0, capacity: Number(list.capacity ?? 0n) };

@@ -26,7 +26,7 @@ const offered = ({ index }: AllocationCache): readonly GameServer[] =>
 
 test("the index has the newest version of each server once, except while it is being written", () => {
   fc.assert(
-    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the model's cases stay in one piece, so that a change to the cache cannot hide in a rewritten check
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }), () => ELIGIBILITY.normal);
       const newest = new Map<string, GameServer>();

@@ -29,6 +29,10 @@ export interface Lookups {
   best(request: MatchRequest, found: Found): Match;
 }
 
+/**
+ * Joins one match, and never another one on the same server. It keeps nothing between calls.
+ * A join holds all of its seats or none. If its write may have been applied, it rejects with `OUTCOME_UNKNOWN`.
+ */
 export class LocalJoins {
   readonly #index: MatchIndex;
   readonly #lookups: Lookups;

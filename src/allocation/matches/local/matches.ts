@@ -45,7 +45,7 @@ import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Admission, CallKind } from "../../admit/admission.ts";
 import { retryDelayMs } from "../../write/guarded-write.ts";
-import { hasFreeSeats, seatsIn } from "../free-seats.ts";
+import { hasFreeSeats, offeredSeats } from "../free-seats.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "../messages.ts";
 import {
   checkOneFleet,
@@ -164,7 +164,7 @@ export class LocalMatches implements Handlers {
       .after(request.namespace, request.fleet, request.pageToken)
       .filter(({ server }) => wanted.every(([key, value]) => server.metadata.labels?.[key] === value))
       .filter(
-        (match) => !isWhollyReplaced(match.server) && hasFreeSeats(request, (name) => seatsIn(match.server, name)),
+        (match) => !isWhollyReplaced(match.server) && hasFreeSeats(request, (name) => offeredSeats(match.server, name)),
       )
       .map((match) => runningMessage(match, request.includeValues));
     const { page, hasMore } = fillPage(matches, request.pageSize || DEFAULT_PAGE_SIZE);
