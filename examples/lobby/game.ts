@@ -16,9 +16,7 @@ interface Sdk {
   setLabel(key: string, value: string): Promise<unknown>;
   health(onError: (error: unknown) => void): void;
   watchGameServer(callback: (gameServer: GameServer) => void, onError: (error: unknown) => void): void;
-  readonly beta: Record<"listContains" | "appendListValue" | "deleteListValue", ListCall> & {
-    getListValues(list: string): Promise<string[]>;
-  };
+  readonly beta: Record<"listContains" | "appendListValue" | "deleteListValue", ListCall>;
 }
 type ListCall = (list: string, value: string) => Promise<unknown>;
 
@@ -27,7 +25,7 @@ interface GameServer {
   readonly status: { readonly state: string; readonly listsMap: readonly [string, { valuesList: string[] }][] };
 }
 
-const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1", RETURN_SECONDS = "30" } = process.env;
+const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1", RETURN_SECONDS = "30", AGONES_SDK_HTTP_PORT } = process.env;
 const sdk = new (AgonesSDK as unknown as new () => Sdk)();
 /** The ticket of each connection, also while it is being checked. A player who returns can have two connections. */
 const tickets = new Map<Socket, string>();
@@ -58,7 +56,7 @@ async function serve(socket: Socket): Promise<void> {
         tickets.set(socket, line);
         clearTimeout(absences.get(line));
         await admit(line);
-        players.get(line)?.end();
+        players.get(line)?.destroy(new Error("the player has another connection"));
         players.set(line, socket);
         socket.write(`Welcome to ${room}\n`);
       } else if (line === "/quit") {
@@ -83,11 +81,14 @@ async function freeSeat(ticket: string): Promise<void> {
   await sdk.beta.deleteListValue("players", ticket).catch(console.error);
 }
 
-/** Deletes the players first, so that nobody is sent back while the game saves. */
+/** A capacity of 0 deletes all players and refuses new ones, so that nobody is sent here while the game saves. */
 async function close(): Promise<void> {
   isClosing = true;
+  // The SDK's setListCapacity cannot send 0.
+  const list = `http://localhost:${AGONES_SDK_HTTP_PORT}/v1beta1/lists/players`;
+  await fetch(`${list}?updateMask=capacity`, { method: "PATCH", body: '{"capacity": 0}' });
+  players.clear();
   for (const socket of tickets.keys()) socket.end("The lobby is closing\n");
-  for (const ticket of await sdk.beta.getListValues("players")) await freeSeat(ticket);
   // A world would be saved here.
   await sdk.shutdown();
 }
