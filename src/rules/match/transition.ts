@@ -194,7 +194,8 @@ function setMetadata(server: GameServer, labels: Entries, annotations: Entries):
 
 /** Marks the match as left until `MarkReady` does, so that it is not blamed if the server fails before then. */
 function endMatch(server: GameServer, state: "RequestReady" | "Ready" | "Reserved"): GameServer {
-  const needsMark = state !== "Ready" && readMatch(server).startedAt !== undefined;
+  const { startedAt, isOfThisRun } = readMatch(server);
+  const needsMark = state !== "Ready" && startedAt !== undefined && isOfThisRun;
   const mark = needsMark ? server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] : undefined;
   const ended = annotate(endScope(server, "match"), { [LEFT_MATCH_ANNOTATION]: mark });
   return { ...ended, status: { ...server.status, state } };
