@@ -4,6 +4,7 @@ import { type ClientHttp2Session, connect } from "node:http2";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ApiHandler, WatchFrame } from "#api/meta/exchange.ts";
 import { frame } from "#net/grpc/grpc-frame.ts";
+import { MAX_HEADERS } from "#net/http/http2-sessions.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -234,7 +235,7 @@ test("an HTTP/2 request with too many headers is not taken for an unfinished one
   peer.socket.on("data", (chunk: Buffer) => {
     if (chunk[3] === PING) peer.send(http2Frame(PING, 1, 0, chunk.subarray(9, 17)));
   });
-  const headers = Buffer.concat([headerBlock("/", JSON_TYPE), Buffer.from("\0\x01a\x01b".repeat(200))]);
+  const headers = Buffer.concat([headerBlock("/", JSON_TYPE), Buffer.from("\0\x01a\x01b".repeat(MAX_HEADERS + 1))]);
   peer.send(PREFACE, http2Frame(HEADERS, END_HEADERS, 1, headers));
   await pass(clock, 60);
   expect([peer.hasFrame(RST_STREAM), peer.hasEnded]).toEqual([true, false]);
