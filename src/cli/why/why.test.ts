@@ -7,6 +7,7 @@ import { notFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import { NONE_CONFIRMED } from "#rules/match/seats.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { adviceFor } from "./advice.ts";
 import { endingOfEvents } from "./event-ending.ts";
@@ -149,6 +150,7 @@ test("a hung game's last output comes from its kept log, also for its fleet", as
 });
 
 test("completion offers ended servers to why and logs only", async () => {
+  countOnlyRunningTime();
   const { run, client, record, finished, dataDir } = await open();
   await client.create(GAMESERVERS, gameServer("s-running"));
   await record("s-crashed");

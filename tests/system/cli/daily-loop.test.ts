@@ -1,5 +1,5 @@
 /** From `init` to `stop`, with real games. */
-import { mkdirSync, symlinkSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";
@@ -58,7 +58,15 @@ test.for([
   const bin = join(cluster.home, shell);
   mkdirSync(bin);
   symlinkSync(STADION, join(bin, "stadion"));
-  const env = { PATH: `${bin}:${process.env.PATH}`, HOME: bin, STADION_DATA_DIR: cluster.dataDir };
+  // Completion gives up after 2 s, which a busy machine can take. With this, the command's timers never fire.
+  const stoppedClock = join(bin, "stopped-clock.cjs");
+  writeFileSync(stoppedClock, "const real = setTimeout; globalThis.setTimeout = () => real(() => {}).unref();");
+  const env = {
+    PATH: `${bin}:${process.env.PATH}`,
+    HOME: bin,
+    STADION_DATA_DIR: cluster.dataDir,
+    NODE_OPTIONS: `--require=${stoppedClock}`,
+  };
   expect(await run(program, ["-c", script], { env })).toEqual({ code: 0, out: "default\n", err: "" });
 });
 

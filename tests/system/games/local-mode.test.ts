@@ -326,7 +326,10 @@ test("POST /seats holds seats, which the game confirms or which expire", async (
   const before = await values();
   expect((await post("/seats?list=players&value=a&holdSeconds=0")).status).toBe(400);
   expect((await post("/seats?list=absent&value=a&holdSeconds=1")).status).toBe(409);
-  expect((await post("/seats?list=players&value=a&value=b&holdSeconds=1")).status).toBe(200);
+  expect((await post("/seats?list=players&value=a&holdSeconds=3600")).status).toBe(200);
+  expect(await values()).toEqual([...before, "a"]);
   expect((await post("/v1beta1/lists/players:addValue", '{"value":"a"}')).status).toBe(200);
+  // The SDK server's clock is real, so no step may need this hold to last. It covers the confirmed seat too, which must outlive it.
+  expect((await post("/seats?list=players&value=a&value=b&holdSeconds=1")).status).toBe(200);
   await eventually(async () => expect(await values()).toEqual([...before, "a"]));
 });
