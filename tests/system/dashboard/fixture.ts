@@ -4,15 +4,45 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, vi } from "vitest";
+import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
+import type { JsonObject } from "#api/meta/json.ts";
+import { createHttpServer } from "#cluster/apiserver/http-server.ts";
+import { createApiServer } from "#cluster/apiserver/server.ts";
+import { openObjectStore } from "#cluster/store/object-store.ts";
+import { MemoryStore } from "#cluster/store/testing/memory-store.ts";
 import type { Frame } from "#dashboard/protocol.ts";
 import { startDashboard } from "#dashboard/server.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { TransportRequest } from "#kube/transport/transport.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { apiSocket } from "#local/connection.ts";
-import { dataFolder, open } from "#local/testing/embedded-api-fixture.ts";
+import { dataFolder } from "#local/testing/embedded-api-fixture.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
+
+const definitions = buildCustomResourceDefinitions() as unknown as readonly JsonObject[];
+
+/** The API server on a data folder's socket, in real time. The dashboard needs neither its database nor its TLS port. */
+async function open(folder: string) {
+  const shared = { clock: systemClock, log };
+  const objects = await openObjectStore(new MemoryStore(), { ...shared, volatile: () => false });
+  const server = createApiServer({ ...shared, objects, admission: [], groups: [], definitions, version: "1" });
+  const stop = new AbortController();
+  const running = server.run(stop.signal);
+  await server.ready();
+  const http = createHttpServer(server.handler, { ...shared, token: "unused" });
+  await http.listenSocket(apiSocket(folder));
+  const transport = httpTransport({ socketPath: apiSocket(folder) });
+  const close = async () => {
+    await transport.close();
+    stop.abort();
+    await running;
+    await http.close();
+    await objects.close();
+  };
+  return { client: createClient(transport), close };
+}
 
 export async function setUp({
   readOnly = false,
