@@ -67,6 +67,7 @@ export interface CommandLine {
 }
 
 const definitions = buildCustomResourceDefinitions() as unknown as readonly JsonObject[];
+const admission = [agonesAdmission({ gates: featureGates(), version: "1.2.3" })];
 
 const INSTALLATION = {
   version: "1.2.3",
@@ -81,7 +82,6 @@ const INSTALLATION = {
 
 /** On a cluster without nodes and controllers. */
 export async function openCommandLine(options: TestOptions = {}): Promise<CommandLine> {
-  const admission = [agonesAdmission({ gates: featureGates(), version: "1.2.3" })];
   const { server, socketPath, folder: dataDir } = await openHttpListener({ admission, definitions, ...options });
   const transport = httpTransport({ socketPath });
   onTestFinished(() => transport.close());

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, inject } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBundled } from "../../tools/bundled.mjs";
 import { type ApiAnswer, type ApiRequest, askSocket, type Kubeconfig, readKubeconfig } from "./api.ts";
 import { eventually } from "./eventually.ts";
 import { kubectl } from "./kubectl.ts";
@@ -13,6 +14,8 @@ import { type CommandResult, Program, type RunOptions, run } from "./program.ts"
 export const ROOT = join(import.meta.dirname, "..", "..");
 /** What `npx stadion` runs. */
 export const STADION = join(ROOT, "tools", "stadion.mjs");
+/** What `STADION` loads if the bundles are up to date. */
+const BUNDLE = join(ROOT, "dist", "stadion.mjs");
 
 /** The supervisor's last output after a graceful shutdown. */
 export const GRACEFUL_SHUTDOWN = /Stopping the game servers and the cluster[\s\S]*Stopped\.\n$/;
@@ -41,6 +44,7 @@ export class Cluster {
   /** The `stadion` command. A test of upgrades sets it to that of an earlier release. */
   program: string = STADION;
   #supervisor: Program | undefined;
+  #isBundled = false;
 
   /** The supervisor that was started last. */
   get supervisor(): Program {
@@ -52,6 +56,7 @@ export class Cluster {
   launch(...flags: readonly string[]): Program {
     const ports = flags.includes("--game-ports") ? [] : ownPorts();
     const args = [this.program, "--data-dir", this.dataDir, "start", "--api-port", "0", ...ports, ...flags];
+    this.#isBundled = isBundled();
     this.#supervisor = new Program(process.execPath, args);
     return this.#supervisor;
   }
@@ -111,11 +116,20 @@ export class Cluster {
   }
 
   tryStadion(command: string | readonly string[], options?: RunOptions): Promise<CommandResult> {
-    return run(process.execPath, [this.program, "--data-dir", this.dataDir, ...words(command)], options);
+    return run(process.execPath, this.#arguments(command, options), options);
   }
 
   startStadion(command: string | readonly string[], options?: Pick<RunOptions, "env">): Program {
-    return new Program(process.execPath, [this.program, "--data-dir", this.dataDir, ...words(command)], options);
+    return new Program(process.execPath, this.#arguments(command), options);
+  }
+
+  /**
+   * `STADION` spends up to a quarter of a short command on checking the bundles, so only `launch` does that. A command in
+   * another folder still goes through it, because hints there show its path.
+   */
+  #arguments(command: string | readonly string[], { cwd }: RunOptions = {}): readonly string[] {
+    const program = this.program === STADION && this.#isBundled && cwd === undefined ? BUNDLE : this.program;
+    return [program, "--data-dir", this.dataDir, ...words(command)];
   }
 
   get access(): Kubeconfig {

@@ -1,11 +1,18 @@
 /** Small game servers that use only the SDK server's REST port. */
 import { chmodSync, writeFileSync } from "node:fs";
 
-/** Calls Ready, pings twice a second, and replies to every datagram with its arguments. */
+/**
+ * Calls Ready, pings twice a second, and replies to every datagram with its arguments.
+ * `fetch`, or an ES import of `node:http`, would load a large HTTP client in every game.
+ */
 const GAME = `#!${process.execPath}
 import { createSocket } from "node:dgram";
+const { request } = process.getBuiltinModule("node:http");
 const call = (path) =>
-  fetch("http://localhost:" + process.env.AGONES_SDK_HTTP_PORT + path, { method: "POST", body: "{}" });
+  new Promise((resolve, reject) => {
+    const url = "http://localhost:" + process.env.AGONES_SDK_HTTP_PORT + path;
+    request(url, { method: "POST" }, (response) => resolve(response.resume())).on("error", reject).end("{}");
+  });
 const socket = createSocket("udp4");
 socket.on("message", (_, { port, address }) => socket.send(process.argv.slice(2).join(" "), port, address));
 socket.bind(Number(process.env.PORT), "127.0.0.1", async () => {
