@@ -259,6 +259,21 @@ test.each(BROKEN_READS)("an allocator starts if every read of the marker %s", as
   expect(clock.monotonic() - started).toBeLessThan(MARKER_READ_MS + 1000);
 });
 
+test.each([...BROKEN_READS, ["is forbidden", FORBIDDEN]])(
+  "a pause goes on while every read of the marker %s",
+  async (_, fault) => {
+    const { world, clock, store, restore, startAllocator } = await open();
+    restore();
+    const allocate = await startAllocator();
+    store.markerFault = fault;
+    await clock.advance(3 * MARKER_READ_MS);
+    expect(await world.until(allocate())).toBe("UNAVAILABLE");
+    Object.assign(store, { markerFault: undefined, jump: 0 });
+    await clock.advance(MARKER_READ_MS + 2000);
+    expect(await world.until(allocate())).toBe("a");
+  },
+);
+
 test.each(BROKEN_READS)("controllers start if every read of the marker %s, and renew it later", async (_, fault) => {
   const { clock, store, startControllers } = await open();
   store.markerFault = fault;

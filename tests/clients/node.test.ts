@@ -6,7 +6,7 @@ import { AllocatorClient, InvalidRequestError, NoServerError, UnavailableError }
 import { RetryBudget } from "../../clients/node/src/retry-budget.ts";
 import { Cluster, POLL } from "./clusters.ts";
 import { serve } from "./drivers/node/commands.mjs";
-import { refusal } from "./fault-proxy.ts";
+import { refusal, success } from "./fault-proxy.ts";
 import { testClient } from "./scenarios.ts";
 
 const SOURCE = new URL("../../clients/node/src/index.ts", import.meta.url).href;
@@ -78,6 +78,21 @@ test("a loop of ends fails once every URL has lacked the call for five minutes",
   };
   await expect(client.endedMatches(open, { onError }).next()).rejects.toMatchObject({ reason: "UNSUPPORTED" });
   expect(laterMs).toBeGreaterThanOrEqual(300_000);
+});
+
+test("a loop of ends asks about each result with its own namespace, region and source", async () => {
+  const endpoint = await (await Cluster.open()).endpoint();
+  endpoint.byPath.set("/matches/check", success({ ended: [] }));
+  const client = new AllocatorClient({ url: endpoint.url });
+  onTestFinished(() => client.close());
+  const first = { namespace: "default", region: "eu", source: "local" };
+  const places = [first, ...Object.keys(first).map((field) => ({ ...first, [field]: "other" }))];
+  const results = places.map((place, at) => ({ ...place, endpoint: endpoint.url, name: "a", matchUid: `uid/${at}` }));
+  void client.endedMatches(() => results).next();
+  const checkOf = (matchUid: string) => endpoint.posts.find(({ body }) => matchUid in Object(body.matches))?.body;
+  const checks = () => results.map(({ matchUid }) => checkOf(matchUid));
+  await expect.poll(checks, POLL).not.toContain(undefined);
+  expect(checks()).toMatchObject(places);
 });
 
 test("a loop of ends outlasts any number of single refusals", async () => {

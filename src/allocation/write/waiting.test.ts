@@ -3,6 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import type { Client } from "#kube/client.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
 import {
   change,
   failing,
@@ -80,6 +81,26 @@ test("an aborted waiting request takes no server, and is removed from the Alloca
   expect((await world.get("b")).status?.state).toBe("Ready");
   expect(await demand()).toEqual([]);
 });
+
+test.each((["refuse", "lose-response"] as const).flatMap((type) => [1, 2, 3].map((write) => ({ type, write }))))(
+  "the AllocationDemand follows the waiting requests after the fault $type in its write $write",
+  async ({ type, write }) => {
+    const world = await openAllocationWorld();
+    let writes = 0;
+    const engine = await world.engine((client) =>
+      withFaults(client, ({ resource }) =>
+        resource === ALLOCATIONDEMANDS.plural && ++writes === write ? { type } : undefined,
+      ),
+    );
+    for (const count of [1, 2, 3]) {
+      void engine.allocate("default", waiting);
+      await world.clock.advance(2000);
+      const { items } = await world.api.client.list(ALLOCATIONDEMANDS);
+      expect(items.flatMap(({ spec }) => spec.requests)).toMatchObject([{ count }]);
+    }
+    expect(writes).toBeGreaterThan(write);
+  },
+);
 
 test.each<[string, (id: string) => GameServerSelector]>([
   ["label", (id) => ({ matchLabels: { match: id } })],

@@ -9,6 +9,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { NAMESPACES, NODES } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
 import type { ObjectAddress } from "#operations/resources.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { hasPlayers, isLive, MixedServers, mixture, setOf } from "#tests/cli-harness/mixed-servers.ts";
@@ -155,4 +156,32 @@ test("drain reports a node as drained only when it has no match and can get none
     }),
     PARAMETERS,
   );
+});
+
+type Context = Awaited<ReturnType<typeof openRun>>["context"];
+const COMMANDS = {
+  "delete --drain": (context: Context) => drainObjects(context, [address(GAMESERVERS, "server-1")]),
+  drain: (context: Context) => followDrain(context, "host", { output: "table" }),
+};
+
+test.each(Object.entries(COMMANDS))("%s outlasts repeated short outages, but not a long one", async (_, command) => {
+  await using run = await openRun(1);
+  const { servers, clock } = run;
+  const match = { set: undefined, label: undefined, nodeName: "host", annotations: {}, isDeleted: false } as const;
+  await servers.create([{ ...match, state: "Allocated" }]);
+  await takeOutOfService(run.client, "cordon");
+  let [isDown, outcome] = [false, "waiting"];
+  const client = withFaults(run.client, () => (isDown ? { type: "refuse" } : undefined));
+  command({ ...run.context, client }).then(
+    () => (outcome = "drained"),
+    (error: Error) => (outcome = error.message),
+  );
+  for (const outageMs of [8000, 8000, 8000, 12_000]) {
+    await clock.advance(2000);
+    assert.equal(outcome, "waiting");
+    isDown = true;
+    await clock.advance(outageMs);
+    isDown = false;
+  }
+  assert.match(outcome, /injected failure/);
 });

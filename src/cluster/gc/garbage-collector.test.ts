@@ -107,6 +107,34 @@ describe("the garbage collector", () => {
     expect((await find("dependent"))?.metadata.ownerReferences).toEqual([ownedBy(b)]);
   });
 
+  test.each([
+    { write: "delete", before: ["gone"], during: [], after: [] },
+    { write: "delete", before: ["gone"], during: ["new"], after: ["new"] },
+    { write: "delete", before: ["gone"], during: ["gone", "new"], after: ["new"] },
+    { write: "patch", before: ["gone", "old"], during: ["gone", "old", "new"], after: ["old", "new"] },
+    { write: "patch", before: ["gone", "old"], during: ["gone", "new"], after: ["new"] },
+  ])("respects owners that change from $before to $during just before its $write", async (row) => {
+    const changed = Promise.withResolvers<void>();
+    const writes: string[] = [];
+    const { client, add, remove, advanceTime, find } = await startCluster(({ verb, name }) => {
+      if (name !== "dependent" || verb === "get") return undefined;
+      writes.push(verb);
+      return { type: "delay", until: changed.promise };
+    });
+    const owners = [await add("gone"), await add("old"), await add("new")].map((owner) => ownedBy(owner));
+    const named = (names: readonly string[]) => owners.filter(({ name }) => names.includes(name));
+    const dependent = await add("dependent", named(row.before));
+    await remove("gone");
+    await advanceTime();
+    expect(writes).toEqual([row.write]);
+    const metadata = { ...dependent.metadata, ownerReferences: named(row.during) };
+    await client.update(CONFIG_MAPS, { ...dependent, metadata });
+    changed.resolve();
+    await advanceTime();
+    const kept = await find("dependent");
+    expect(kept && (kept.metadata.ownerReferences ?? [])).toEqual(named(row.after));
+  });
+
   test("propagationPolicy Orphan keeps the dependents and removes their owner references", async () => {
     const { add, remove, advanceTime, names, find } = await startCluster();
     const owner = await add("owner");

@@ -33,10 +33,10 @@ function start(recordOutput = true) {
     stop.abort();
     return running;
   });
-  const end = (name: string, more = {}) => {
+  const end = (name: string, more = {}, namespace = "default") => {
     const endedAt = new Date(clock.now()).toISOString();
     const ending = { gameServerName: name, gameServerUID: name, fleetName: "arena", inMatch: false, endedAt };
-    keeper.add({ namespace: "default", output: "secret", ending: { ...ending, reason: "Crashed", ...more } });
+    keeper.add({ namespace, output: "secret", ending: { ...ending, reason: "Crashed", ...more } });
   };
   const names = () => [...api.records.values()].map(({ spec }) => spec.gameServerName);
   return { clock, api, end, names, recorder };
@@ -69,6 +69,25 @@ test("a flood of failed matches evicts neither another fleet's record nor one wi
   await clock.advance(120_000);
   expect(names()).toEqual(expect.arrayContaining(["rare", "quiet"]));
   expect(api.records.size).toBe(RECORD_LIMITS.inMatch.perFleet + 1);
+});
+
+test.each([
+  ["a fleet of the same name in another namespace", "arena", "arena", "other"],
+  ["a server without a fleet in another namespace", undefined, undefined, "other"],
+  ["a server without a fleet in the same namespace", "default", undefined, "default"],
+])("one fleet's failures do not evict the record of %s", async (_, flooding, fleetName, namespace) => {
+  for (const inMatch of [true, false]) {
+    const { clock, end, names } = start();
+    const { perFleet } = RECORD_LIMITS[inMatch ? "inMatch" : "other"];
+    end("quiet", { inMatch, fleetName }, namespace);
+    for (let server = 0; server <= perFleet; server++) {
+      await clock.advance(60_000);
+      end(`flood-${server}`, { inMatch, fleetName: flooding });
+    }
+    await clock.advance(60_000);
+    expect(names()).toContain("quiet");
+    expect(names()).toHaveLength(perFleet + 1);
+  }
 });
 
 test("the total number of records is limited across fleets", async () => {

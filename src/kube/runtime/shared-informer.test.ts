@@ -183,6 +183,30 @@ describe("when a watch", () => {
     expect(requests.watch[1]?.resourceVersion).toBe("8");
   });
 
+  test.each([
+    ["expires", expired],
+    ["is forbidden", statusError("Forbidden", "no")],
+    ["breaks", new TransportError("reset")],
+  ])("%s, the cache is stale until it has the changes that it missed", async (_name, ends) => {
+    const { clock, informer, run } = start(
+      [[pod("a", 1)], [pod("a", 2)]],
+      [
+        { batches: [], lastsMs: 5000, ends },
+        { batches: [[modified(pod("a", 2))]], ends: "stay" },
+      ],
+      { acceptList: () => clock.sleep(500).then(() => true) },
+    );
+    run();
+    const seen: string[] = [];
+    while (clock.monotonic() < 7000) {
+      await clock.advance(50);
+      const version = informer.lister.get("ns/a")?.metadata.resourceVersion ?? "empty";
+      const state = `${version} ${informer.isStale ? "stale" : "current"}`;
+      if (state !== seen.at(-1)) seen.push(state);
+    }
+    expect(seen).toEqual(["empty stale", "1 current", "1 stale", "2 current"]);
+  });
+
   test("is throttled, it resumes after Retry-After without a new list", async () => {
     const refuse = statusError("TooManyRequests", "slow down", { retryAfterSeconds: 8 });
     const { clock, requests, run } = start([[pod("a", 4)]], [{ refuse }, stay]);

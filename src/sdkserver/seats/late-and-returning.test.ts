@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { decideList } from "../counts/decide-list.ts";
@@ -86,3 +86,22 @@ test("an append fails if a party took the last place, even if another player has
   await clock.advance(1000);
   expect(seats()).toEqual(["b?", "c?"]);
 });
+
+test.each([0, 100, 250, 400, 700])(
+  "a seat that the watch has not shown admits its player, %i ms after a stranger asked for one",
+  async (ms) => {
+    const { sdk, api, clock, call, hold, allocate, append } = await openLobby({ capacity: 1n });
+    hold(["a"]);
+    await clock.advance(1000);
+    api.live = false;
+    // A response shows the server as it was 300 ms earlier.
+    const patch = api.patch.bind(api);
+    vi.spyOn(api, "patch").mockImplementation((...request) => patch(...request).finally(() => clock.sleep(300)));
+    const stranger = sdk.session.append(signal, "players", "stranger");
+    stranger.catch(() => {});
+    await clock.advance(ms);
+    allocate({ capacity: 2n, addValues: ["b"], holdSeconds: 30 });
+    expect(await append("b")).toBe("ok");
+    expect(await call(stranger)).toMatch(/capacity/);
+  },
+);

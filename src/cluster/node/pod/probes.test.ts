@@ -13,7 +13,7 @@ describe("probe scheduling", () => {
   const get = (more: Partial<Probe> = {}): Probe => ({ httpGet: { port: 1 }, ...more });
 
   /** Runs the probes of one container against results that are read from `results`, the last one repeating. */
-  function probing(probes: Parameters<typeof container>[1], results: Record<string, boolean[]>) {
+  function probing(probes: Parameters<typeof container>[1], results: Record<string, boolean[]>, attemptMs = 0) {
     const clock = new FakeClock();
     const events: string[] = [];
     const kinds = new Map<Probe | undefined, string>([
@@ -28,6 +28,7 @@ describe("probe scheduling", () => {
       startedAt: start,
       clock,
       attempt: async (probe) => {
+        if (attemptMs) await clock.sleep(attemptMs);
         const list = results[kinds.get(probe) ?? ""] ?? [true];
         const ok = (list.length > 1 ? list.shift() : list[0]) ?? true;
         return { ok, message: "why" };
@@ -73,6 +74,21 @@ describe("probe scheduling", () => {
     await clock.advance(10_000);
     expect(events.slice(2)).toEqual(["2: started", "2: unhealthy Liveness", "2: failed Liveness"]);
   });
+
+  test.each(["startup", "liveness", "readiness"].flatMap((kind) => [true, false].map((ok) => ({ kind, ok }))))(
+    "reports nothing after a stop, even during an attempt ($kind, ok: $ok)",
+    async ({ kind, ok }) => {
+      for (let stopMs = 0; stopMs < 4000; stopMs += 500) {
+        const probes = { [`${kind}Probe`]: get({ periodSeconds: 1, failureThreshold: 2 }) };
+        const { clock, events, stop } = probing(probes, { [kind]: [ok] }, 900);
+        await clock.advance(stopMs);
+        stop();
+        const reported = events.length;
+        await clock.advance(10_000);
+        expect([events.slice(reported), clock.pending], `stopped at ${stopMs} ms`).toEqual([[], 0]);
+      }
+    },
+  );
 
   test("fails a container whose startup probe never succeeds", async () => {
     const { clock, events } = probing({ startupProbe: get({ failureThreshold: 2 }) }, { startup: [false] });
