@@ -1,4 +1,4 @@
-/** Serves `JoinMatch` for all clusters. It finds the match's cluster first, so that only one is ever asked to hold seats. */
+/** Serves `JoinMatch` for all clusters. It finds the match's cluster first, so that only one at a time is asked to hold seats. */
 import { create } from "@bufbuild/protobuf";
 import {
   ForwardedSchema,
