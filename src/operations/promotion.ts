@@ -46,8 +46,9 @@ export async function taggedBuild(
   const tagged = shared
     ? { mapping: await promotedMapping(client, image, shared) }
     : await pendingBuild(image, command);
-  // Two checkouts that both give their files another tag have nothing new to promote.
-  if (tagged && build && haveSharedImage(images, build.snapshot.id, tagged.mapping.snapshot?.id)) return undefined;
+  // Two checkouts that both give their files another tag have nothing new to promote. A promoted fleet no longer runs its own.
+  const isCheckout = build !== undefined && !running?.folder;
+  if (tagged && isCheckout && haveSharedImage(images, build.snapshot.id, tagged.mapping.snapshot?.id)) return undefined;
   if (!tagged && earlier && running?.folder && running.snapshot?.id !== build?.snapshot.id)
     command.warned(
       `no fleet has image ${image} to promote, so this fleet goes back to the files of image ${earlier}, in ${folder}`,

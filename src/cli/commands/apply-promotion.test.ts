@@ -122,12 +122,15 @@ test.for([undefined, "../saves"])(
   },
 );
 
-test("a tested build is promoted under a second tag too", async () => {
-  const { release, apply, runs } = await setUp();
+test("a tested build is promoted under a second tag too, and so is a return to an earlier one", async () => {
+  const { release, build, apply, runs } = await setUp();
   for (const name of ["staging", "live"]) await release(name, 1);
   await release("staging", 2);
   await apply("staging", 3);
   expect([await apply("live", 3), await runs()]).toEqual([PROMOTED, "staging 2"]);
+  build("staging", "staging 1");
+  await apply("staging", 4);
+  expect([await apply("live", 4), await runs()]).toEqual([PROMOTED, "staging 1"]);
 });
 
 test("unchanged files are still known when no revision has them", async () => {
