@@ -1,29 +1,30 @@
 /** Where the previous release's tests may differ from this checkout. See maintainers/releasing.md. */
 import type { Difference, Edit } from "./edits.ts";
 
-export const SINCE = "0.8.0";
+export const SINCE = "0.9.0";
 
 /** Each makes a test expect the new behaviour. */
 export const DIFFERENCES: readonly Difference[] = [
-  ...["grpc", "rest"].map(
-    (api): Difference => ({
-      reason: "addition",
-      why: "The header stadion-features also names the calls for ends and joins.",
-      file: `tests/wire/record/${api}.txt`,
-      from: "parameters, current-server",
-      to: "parameters, current-server, match-check, match-join",
-    }),
-  ),
   {
     reason: "corrected result",
-    why: "Leaving room for every new server to be the largest made a busy fleet refuse players far below maxCapacity. The bound is now weaker: new and starting servers count at the mean, and any batch may exceed the maximum by less than the largest server.",
-    file: "src/controllers/fleetautoscaler/decide-capacity.prop.test.ts",
-    from: "expect(now + added * largest).toBeLessThanOrEqual(added === 1 ? max + Math.max(0, largest - 1) : max);",
-    to: `const starting = servers.filter(isStarting).length;
-      const mean = maps.reduce((sum, each) => sum + each) / maps.length;
-      expect(now - starting * largest + (starting + added) * mean).toBeLessThanOrEqual(max + Math.max(0, largest - 1));`,
+    why: "A request can have 2,000 headers, because each of a Kubernetes user's groups takes one.",
+    file: "tests/system/input/silent-peers.test.ts",
+    from: 'b".repeat(200)',
+    to: 'b".repeat(2001)',
   },
 ];
 
+const moved = (harness: string, from: string, to: string): Edit => ({
+  why: "The module has moved.",
+  file: `tests/controller-harness/${harness}.ts`,
+  from: `#allocation/${from}.ts`,
+  to: `#allocation/${to}.ts`,
+});
+
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
-export const REPAIRS: readonly Edit[] = [];
+export const REPAIRS: readonly Edit[] = [
+  moved("allocation", "write/engine", "engine"),
+  moved("world", "write/engine", "engine"),
+  moved("fake-clusters", "route/cluster-metrics", "report/cluster-metrics"),
+  moved("scripted-places", "matches/match-message", "matches/messages"),
+];
