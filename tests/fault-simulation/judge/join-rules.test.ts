@@ -42,6 +42,10 @@ const later = { type: "updated", lost: [], at: 100 };
 const report = { type: "called", call: "replace", match, server: "b", replaces: [server], since: 9, at: 9.5 };
 const impaired = (part: string) => ({ type: "fault", fault: "outage", impairs: [part], at: 15, until: 30 });
 const timeout = (at: number) => stored("controller", "Shutdown", at);
+const recovered = [
+  stored("cluster", "Ready", 10.02, { seats: [], uid: undefined }),
+  stored("sidecar", "Allocated", 10.04),
+];
 const next = { request: "other", uid: "a/2" };
 const nextMatch = (request?: object) => [
   { type: "requested", match: "other", kind: "private", at: 4, ...request },
@@ -168,8 +172,12 @@ const EXAMPLES: Record<keyof typeof JOIN_RULES, { readonly wrong: Histories; rea
     wrong: {
       "no write": [running(), wish(), success()],
       "a match that had ended": [running(), wish("result", { seats: ["ann"] }), timeout(5), success()],
+      "no write after a restore": [running(), wish(), recovered, success()],
     },
-    right: { "a player who is still listed": [running(), wish("result", { seats: ["ann"] }), success()] },
+    right: {
+      "a player who is still listed": [running(), wish("result", { seats: ["ann"] }), success()],
+      "a match that was recovered meanwhile": [running(), wish(), recovered, seated(), success()],
+    },
   },
   "a refused join holds no seat": {
     wrong: {

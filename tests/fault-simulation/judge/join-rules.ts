@@ -89,12 +89,16 @@ function hasLostItsHosts({ match: caller, since, at }: Called, match: HostedMatc
 
 function falseSuccess({ server, uid, error, since, at }: Called, party: Requested, facts: Facts): Finding {
   if (error) return undefined;
-  const match = facts.hosted(server).find((each) => uidOf(each) === uid && overlaps(each, since, at));
-  const during = match?.versions.filter(
-    (version, index, all) => version.at <= at && since <= (all[index + 1]?.at ?? Infinity),
-  );
-  const isSeated = during?.some(({ seats }) => party.seats?.every((seat) => seats.includes(seat)));
-  return { wrong: !match || !isSeated || !isMeant(party, match, facts) };
+  // A match that is recovered after a restore has two parts with one UID.
+  const parts = facts.hosted(server).filter((each) => uidOf(each) === uid && overlaps(each, since, at));
+  const isRight = parts.some((match) => {
+    const during = match.versions.filter(
+      (version, index, all) => version.at <= at && since <= (all[index + 1]?.at ?? Infinity),
+    );
+    const isSeated = during.some(({ seats }) => party.seats?.every((seat) => seats.includes(seat)));
+    return isSeated && isMeant(party, match, facts);
+  });
+  return { wrong: !isRight };
 }
 
 function leakyRefusal(call: Called, party: Requested, facts: Facts): Finding {
