@@ -3,8 +3,9 @@ import type { Comparison } from "./results.ts";
 
 export const CHART_FILE = "docs/images/comparison.svg";
 
-const [WIDTH, TOP, ROW_HEIGHT] = [760, 48, 44];
+const [WIDTH, TOP, ROW_HEIGHT] = [780, 48, 44];
 const BAR = { left: 320, maxWidth: 340, height: 15 };
+const LEGEND_LEFT = 480;
 const SYSTEMS = [
   { field: "stadion", name: "Stadion", color: "#1f6feb" },
   { field: "agones", name: "Agones", color: "#afb8c1" },
@@ -35,7 +36,9 @@ export function drawChart(rows: readonly Comparison[]): string {
     "<title>Stadion compared with Agones</title>",
     '<rect width="100%" height="100%" fill="#fff"/>',
     '<text x="16" y="26" font-weight="bold">Shorter is better. Each pair has its own scale.</text>',
-    ...SYSTEMS.map(({ name, color }, position) => labeledBar(BAR.left + 100 * position, 14, BAR.height, color, name)),
+    ...SYSTEMS.map(({ name, color }, position) =>
+      labeledBar(LEGEND_LEFT + 100 * position, 14, BAR.height, color, name),
+    ),
     ...rows.flatMap(drawRow),
     "</svg>\n",
   ].join("\n");
