@@ -1,17 +1,27 @@
 /** The commands that depend on controllers, on both API servers. */
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import { isRetired } from "#rules/gameserver/drain.ts";
+import { systemClock } from "#runtime/clock.ts";
 import { autoscalerManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { CLUSTER_KINDS, leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { accountKubeconfig } from "../rig/permissions.ts";
 import { allocate, census, changeFleet, serverNamed, serversOf } from "./objects.ts";
+
+/** Completion gives up after two seconds, which a busy machine can need. `complete.test.ts` tests that limit. */
+async function withoutCompletionLimit(line: string): Promise<string> {
+  const { after } = systemClock;
+  using _ = vi
+    .spyOn(systemClock, "after")
+    .mockImplementation((ms, callback) => (ms === 2000 ? () => {} : after(ms, callback)));
+  return (await startCommand(line).ended).out;
+}
 
 describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
   let cluster: RigCluster;
@@ -46,7 +56,7 @@ describe.each(CLUSTER_KINDS)("on the %s API server", (kind) => {
     await cluster.client.create(FLEETAUTOSCALERS, autoscalerManifest("typo", "arnea"));
     expect((await run("status")).out).toContain("did you mean arena?");
     const line = `completion bash -- --kubeconfig ${cluster.server.kubeconfig} allocate a`;
-    expect((await startCommand(line).ended).out).toBe("arena");
+    expect(await withoutCompletionLimit(line)).toBe("arena");
     expect(await run(`delete -f ${file}`)).toMatchObject({ code: 0, err: expect.stringContaining("ends 1 match") });
   });
 
