@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
+import { TIMEOUT_MS } from "#cli/completion/names.ts";
 import { isRetired } from "#rules/gameserver/drain.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { autoscalerManifest, startCommand } from "#tests/cli-harness/command-line.ts";
@@ -19,7 +20,7 @@ async function withoutCompletionLimit(line: string): Promise<string> {
   const { after } = systemClock;
   using _ = vi
     .spyOn(systemClock, "after")
-    .mockImplementation((ms, callback) => (ms === 2000 ? () => {} : after(ms, callback)));
+    .mockImplementation((ms, callback) => (ms === TIMEOUT_MS ? () => {} : after(ms, callback)));
   return (await startCommand(line).ended).out;
 }
 
