@@ -129,7 +129,7 @@ class Run {
         if (!hasTraffic) continue;
         const source = await this.#send();
         if (spared.length > 0 && outages.every(({ of }) => of !== "api"))
-          assert.match(source, /^(near|far)$/, "a working cluster was passed over");
+          assert.match(source, /^(near|far)$/, "a working cluster was skipped");
         for (const region of spared) assert.equal(await this.#send(inRegion(region)), region, "an outage spread");
       }
       await repair();
