@@ -38,8 +38,14 @@ async function openCluster(region: string, options: Partial<AllocatorServiceOpti
   };
 }
 
-/** Calls go to `eu`, whose policies lead to all three over the network. `options` are those of `asia`. Call it first. */
-export async function openLinkedClusters(options: Partial<AllocatorServiceOptions> = {}) {
+/**
+ * Calls go to `eu`, whose policies lead to all three over the network. Call it first.
+ * `options` are those of `asia`, and `proxyFor` can put another port in front of its own.
+ */
+export async function openLinkedClusters(
+  options: Partial<AllocatorServiceOptions> = {},
+  proxyFor = async (port: number) => port,
+) {
   countOnlyRunningTime();
   const [eu, us, asia] = [await openCluster("eu", {}), await openCluster("us", {}), await openCluster("asia", options)];
   const data = {
@@ -54,7 +60,7 @@ export async function openLinkedClusters(options: Partial<AllocatorServiceOption
     data,
   });
   for (const { region, service } of [eu, us, asia]) {
-    const allocationEndpoints = [`127.0.0.1:${service.port}`];
+    const allocationEndpoints = [`127.0.0.1:${region === "asia" ? await proxyFor(service.port) : service.port}`];
     await eu.client.create(GAMESERVERALLOCATIONPOLICIES, {
       apiVersion: "multicluster.agones.dev/v1",
       kind: "GameServerAllocationPolicy",

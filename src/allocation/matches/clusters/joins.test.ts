@@ -1,9 +1,10 @@
 /** `JoinMatch` and the filter `freeSeats` in clusters that reach each other over gRPC. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { badRequest } from "#api/meta/status.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { openLinkedClusters as open } from "#tests/controller-harness/linked-clusters.ts";
 import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
+import { CutProxy } from "#tests/process-harness/cut-proxy.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { failure, Refusal } from "../../failure.ts";
 import type { ServeMatches } from "../service.ts";
@@ -77,6 +78,29 @@ test("a join whose response is lost is not reported as refused", async () => {
   await expect(call("joinMatch", { ...match, ...ANA }, { signal: caller.signal })).rejects.toThrow("OUTCOME_UNKNOWN");
   await call("joinMatch", { ...match, ...ANA });
   expect(await seatedOn(gameServerName)).toEqual(["ana"]);
+});
+
+test("a join is not sent again after its connection is cut, since a refusal would hide its seats", async () => {
+  let proxy: CutProxy | undefined;
+  onTestFinished(() => proxy?.[Symbol.asyncDispose]());
+  let joins = 0;
+  const matches: ServeMatches = async (method, request, own) => {
+    const reply = await asia.matches(method, request, own);
+    if (method === "joinMatch" && ++joins === 1) {
+      proxy?.cut();
+      proxy?.restore();
+    }
+    return reply;
+  };
+  const { call, asia } = await open({ matches }, async (port) => {
+    proxy = await CutProxy.open(port);
+    return proxy.port;
+  });
+  const { gameServerName } = await asia.allocate({ matchId: "m-1" });
+  await expect(call("joinMatch", { ...match, ...ANA })).rejects.toThrow("OUTCOME_UNKNOWN");
+  expect(joins).toBe(1);
+  expect((await asia.get(gameServerName)).status?.lists?.players?.values).toEqual(["ana"]);
+  expect(await call("joinMatch", { ...match, ...ANA })).toMatchObject({ gameServerName });
 });
 
 test("a load in another region is waited for", async () => {
