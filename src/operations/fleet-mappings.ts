@@ -95,15 +95,14 @@ export async function earlierImage(
   { image, fleet, folder }: Declaration,
   id: string,
 ): Promise<string | undefined> {
-  const withFiles = (shared: ImageCommand): ImageCommand[] => mappingsWith(shared, id);
-  const known = Object.entries(map).filter(([, shared]) => withFiles(shared).length > 0);
+  const known = Object.entries(map).filter(([, shared]) => mappingsWith(shared, id).length > 0);
   if (known.length === 0 || known.some(([name]) => name === image)) return undefined;
   const { uses } = await fleetUses(client);
   const hasRun = (name: string, shared: ImageCommand): boolean =>
     mappingOf(shared, fleet).snapshot?.id === id && uses.some((use) => use.image === name && use.fleet === fleet);
   return known.findLast(
     ([name, shared]) =>
-      hasRun(name, shared) || withFiles(shared).some((each) => isSameFolder(sourceFolder(each), folder)),
+      hasRun(name, shared) || mappingsWith(shared, id).some((each) => isSameFolder(sourceFolder(each), folder)),
   )?.[0];
 }
 
