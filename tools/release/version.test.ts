@@ -45,6 +45,20 @@ test("setting the version changes the project's packages and none of their depen
   expect(filesWithOtherVersion(root)).toEqual([]);
 });
 
+test("a version can gain and lose a digit", () => {
+  const { root, read } = checkout();
+  const files = setVersion(root, "0.9.0");
+  const before = files.map(read);
+  const unrealVersion = () => JSON.parse(read("sdks/unreal/Agones/Agones.uplugin")).Version;
+  const older = unrealVersion();
+
+  expect(setVersion(root, "0.10.0")).toEqual(files);
+  expect(unrealVersion()).toBeGreaterThan(older);
+  expect(parse(read("deploy/helm/stadion/Chart.yaml"))).toMatchObject({ version: "0.10.0", appVersion: "0.10.0" });
+  setVersion(root, "0.9.0");
+  expect(files.map(read)).toEqual(before);
+});
+
 test.each(["9.9.9", `${VERSION}rc1`, `${VERSION}-dev.1`, `${VERSION}.1`])(
   "a copy of %s is reported and fixed",
   (other) => {
