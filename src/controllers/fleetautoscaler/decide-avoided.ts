@@ -9,6 +9,7 @@ import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
+import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 
 export interface FleetServers {
@@ -47,11 +48,13 @@ export interface Fill {
   readonly capacity: bigint;
 }
 
-/** The servers that take new players only as a last resort, only for their named world, or never. */
+/** The servers that take new players only as a last resort, only if a request names their world or replaced match, or never. */
 export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
   servers().filter(
     (server) =>
-      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || readMatch(server).world) &&
+      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") ||
+        readMatch(server).world ||
+        isWhollyReplaced(server)) &&
       !isBeingDeleted(server),
   );
 

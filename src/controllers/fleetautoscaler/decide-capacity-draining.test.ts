@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
-import { withWorld } from "#rules/match/testing/world-fixture.ts";
+import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { buildSet, IN_SET } from "../testing/fixtures.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import type { Size } from "./decide-size.ts";
@@ -71,6 +71,16 @@ test("the free slots of a named world are no buffer", () => {
   const policy = { key: "key", bufferSize: 15, maxCapacity: 1000n };
   expect(decideCapacity("list", policy, view)).toEqual({ replicas: 2 });
   expect(decideCapacity("list", policy, { ...view, servers: () => worlds })).toEqual({ replicas: 4 });
+});
+
+test.each([
+  [false, 2],
+  [true, 4],
+])("the free slots of a match are a buffer unless it is replaced: %s", (replaced, replicas) => {
+  const view = viewOf("list", [0, 10], [match, match]);
+  const servers = view.servers().map((server) => withMatchId(server, "m", replaced));
+  const policy = { key: "key", bufferSize: 15, maxCapacity: 1000n };
+  expect(decideCapacity("list", policy, { ...view, servers: () => servers })).toEqual({ replicas });
 });
 
 test.each<[keyof typeof ELIGIBILITY, onNode: number, replicas: number]>([

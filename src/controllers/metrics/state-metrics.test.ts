@@ -7,7 +7,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { controllerOf, controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
-import { withWorld } from "#rules/match/testing/world-fixture.ts";
+import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
@@ -389,6 +389,7 @@ test.each<[string, FleetAutoscaler["spec"]["policy"], string | undefined]>([
     gameServers.put(server("starting", "Scheduled"));
     gameServers.put(server("doomed", "Allocated", "spot"));
     gameServers.put(withWorld(server("private", "Allocated"), "island"));
+    gameServers.put(withMatchId(server("replaced", "Allocated"), "m", true));
     autoscalers.put({
       ...fleet,
       kind: "FleetAutoscaler",
