@@ -3,9 +3,9 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
+import { avoidsReplaced, nameTests, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, matchNaming, parameterClauses } from "#rules/allocation/parameters.ts";
-import { avoidsReplaced, avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
+import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -35,13 +35,14 @@ export function compileSelectors(
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
-    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector)];
+    const naming = matchNaming(spec, selector, peers);
+    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector, naming)];
     const matches: Matcher = (server) =>
       isMatch(server) &&
       !isKeptForCheck(server, selector) &&
       !(skipsWorlds && readMatch(server).world) &&
       !(skipsReplaced && isWhollyReplaced(server));
-    return { selector, state, matches };
+    return { selector, state, naming, matches };
   });
   // A named world is joined whatever the selectors say.
   const isSelected: Matcher = (server) =>
@@ -56,9 +57,8 @@ export function compileSelectors(
   const requestKey = [need, isAllowed && [...excluded], hasParameters(spec) && spec.parameters]
     .map((each) => (each ? keyOf(each) : ""))
     .join("");
-  return selectors.map(({ selector, state, matches }) => {
+  return selectors.map(({ selector, state, naming, matches }) => {
     const scope = scopeName(namespace, state);
-    const naming = matchNaming(spec, selector, peers);
     const ofParameters = parameterClauses(spec, selector, naming).map((clause) => clause.matches);
     return {
       scope,

@@ -13,9 +13,9 @@ import { isWhollyReplaced } from "../match/marks.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
-import { mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
+import { avoidsReplaced, mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
 import { matchNaming, parameterClauses } from "./parameters.ts";
-import { avoidsReplaced, avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
+import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
 export interface Clauses {
@@ -49,13 +49,14 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
   return (spec.selectors ?? []).values().map((selector) => {
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
     const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : accepted;
+    const naming = matchNaming(spec, selector, peers);
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
         { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
-        ...when(avoidsReplaced(selector), "has not been replaced", (server) => !isWhollyReplaced(server)),
-        ...parameterClauses(spec, selector, matchNaming(spec, selector, peers)),
+        ...when(avoidsReplaced(selector, naming), "has not been replaced", (server) => !isWhollyReplaced(server)),
+        ...parameterClauses(spec, selector, naming),
         ...ofRequest,
         ...eligibilityClauses(eligibilityOf, reachable, chosen),
         ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),

@@ -158,6 +158,18 @@ export function namesMatchByLabel(
   return isClear ? "Yes" : "Unclear";
 }
 
+/**
+ * Whether a selector skips a server that all of its matches have left. That game may still run, so a player or a label that
+ * names it reaches it. A match ID means the current server.
+ */
+export const avoidsReplaced = (
+  { gameServerState, matchLabels, lists }: GameServerSelector,
+  naming: MatchNaming,
+): boolean =>
+  gameServerState === "Allocated" &&
+  !Object.values(lists ?? {}).some(({ containsValue }) => containsValue) &&
+  (naming !== "Yes" || own(matchLabels, MATCH_LABEL) !== undefined);
+
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>
   selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");
 

@@ -107,13 +107,6 @@ export interface Clause {
 export const isKeptForCheck = ({ metadata }: GameServer, { matchLabels }: GameServerSelector): boolean =>
   metadata.labels?.[CHECK_LABEL] !== undefined && matchLabels?.[CHECK_LABEL] === undefined;
 
-/**
- * True if the selector would send players to a server that all of its matches have left. One that names a listed player is
- * judged by `hasLostItsPlayers`.
- */
-export const avoidsReplaced = ({ gameServerState, lists }: GameServerSelector): boolean =>
-  gameServerState === "Allocated" && !Object.values(lists ?? {}).some(({ containsValue }) => containsValue);
-
 /** True if the selector would put strangers into a named world. To reach one, a selector must mention the world's label. */
 export const avoidsWorlds = ({ gameServerState, matchLabels, matchExpressions }: GameServerSelector): boolean =>
   gameServerState === "Allocated" &&

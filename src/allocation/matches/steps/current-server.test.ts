@@ -127,6 +127,18 @@ test("a backfill skips a server that its match has left, but a player who had jo
   expect(backfill.explanation?.[0]?.clauses).toContainEqual({ clause: "has not been replaced", removed: 1 });
 });
 
+test("a replaced server is reached by a label that only it has, but not by a game mode or its match's ID", async () => {
+  const { allocate, world } = await openMatches("a", "b", "c");
+  await allocate({ ...match, metadata: { labels: { code: "AB12", mode: "duel" } } });
+  await allocate({ ...match, excludeServers: ["a"], metadata: { labels: { mode: "duel" } } });
+  await world.settle();
+  const by = (matchLabels: Record<string, string>) =>
+    allocate({ selectors: [{ gameServerState: "Allocated", matchLabels }], excludeServers: ["b"] });
+  expect(await by({ code: "AB12" })).toMatchObject({ gameServerName: "a" });
+  await expect(by({ mode: "duel" })).rejects.toThrow("NO_SERVER");
+  await expect(by({ match: "m" })).rejects.toThrow("NO_SERVER");
+});
+
 test("a backfill reaches a shared server while one of its rooms goes on", async () => {
   const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"), lobbyServer("c"));
   await allocate(match);
