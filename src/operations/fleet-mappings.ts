@@ -11,7 +11,9 @@ import {
   type ImageCommand,
   type ImageMap,
   LOCAL_FOLDER_ANNOTATION,
+  mappedCommand,
   mappingOf,
+  type Snapshot,
   sourceFolder,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
@@ -79,14 +81,38 @@ export async function mappingInUse(
   );
 }
 
-const mappingsWith = (shared: ImageCommand, id: string | undefined): ImageCommand[] =>
-  [shared, ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping)].filter(
-    ({ snapshot }) => snapshot !== undefined && snapshot.id === id,
-  );
+const mappingsIn = (shared: ImageCommand): ImageCommand[] => [
+  shared,
+  ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping),
+];
 
-/** True if one image has stood for both snapshots, as it does for two checkouts. */
-export const haveSharedImage = (map: ImageMap, ...ids: readonly (string | undefined)[]): boolean =>
-  Object.values(map).some((shared) => ids.every((id) => mappingsWith(shared, id).length > 0));
+const mappingsWith = (shared: ImageCommand, id: string): ImageCommand[] =>
+  mappingsIn(shared).filter(({ snapshot }) => snapshot?.id === id);
+
+/** All snapshots of the images that stand for the snapshot `id`. Two checkouts can give one image several. */
+export const snapshotsBeside = (map: ImageMap, id: string): Snapshot[] =>
+  Object.values(map)
+    .filter((shared) => mappingsWith(shared, id).length > 0)
+    .flatMap(mappingsIn)
+    .flatMap(({ snapshot }) => snapshot ?? []);
+
+/** True if the snapshot `next` is from the folder that a fleet runs, or from another fleet that has run the same snapshot. */
+export async function followsRelease(
+  client: Client,
+  map: ImageMap,
+  { fleet, running }: { readonly fleet: string; readonly running: ImageCommand | undefined },
+  next: Snapshot,
+): Promise<boolean> {
+  if (running && isSameFolder(sourceFolder(running), next.source)) return true;
+  if (!running?.snapshot) return false;
+  const { uses } = await fleetUses(client);
+  const fleetsWith = ({ id }: Snapshot): Set<string | undefined> =>
+    new Set(
+      uses.filter((use) => mappedCommand(map, use.image, use.fleet)?.snapshot?.id === id).map((use) => use.fleet),
+    );
+  const both = fleetsWith(running.snapshot).intersection(fleetsWith(next));
+  return both.values().some((other) => other !== undefined && other !== fleet);
+}
 
 /** The other image as which the files `id` were released from this folder, or to this fleet. Undefined if they are new, or this image has them. */
 export async function earlierImage(

@@ -20,7 +20,14 @@ import { isKind } from "./apply-batch.ts";
 import { buildFiles, changedFiles, readBuild } from "./builds.ts";
 import { fileOf, folderOf, keyOf, previewFleet, previewGame, problemOf } from "./declared-folder.ts";
 import { StadionError } from "./errors.ts";
-import { type Assigned, type Assignment, assignMapping, previewMapping, unassignMapping } from "./fleet-mappings.ts";
+import {
+  type Assigned,
+  type Assignment,
+  assignMapping,
+  followsRelease,
+  previewMapping,
+  unassignMapping,
+} from "./fleet-mappings.ts";
 import { fleetMapping, gameOf, loadImages } from "./images.ts";
 import { taggedBuild } from "./promotion.ts";
 import {
@@ -175,8 +182,10 @@ async function followImage(
 ): Promise<void> {
   const { image = "" } = next.game;
   const { snapshot, copiedFromManifest } = mappedCommand(images, image) ?? {};
-  if (snapshot && copiedFromManifest)
-    for (const warning of await checkUndeclared(next, snapshot, dataDir)) warned(warning);
+  if (snapshot && copiedFromManifest) {
+    const isFollowing = await followsRelease(client, images, { fleet, running: next.running }, snapshot);
+    for (const warning of await checkUndeclared({ ...next, isFollowing }, snapshot, dataDir)) warned(warning);
+  }
   if (!dryRun && images[image]?.fleets?.[fleet]) await unassignMapping(client, image, fleet);
 }
 

@@ -11,9 +11,11 @@ import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { isKind } from "./apply-batch.ts";
 import { fileOf, folderOf, keyOf, previewGame, problemOf } from "./declared-folder.ts";
-import { type Declaration, earlierImage, haveSharedImage, mappingInUse, promotedMapping } from "./fleet-mappings.ts";
+import { type Declaration, earlierImage, mappingInUse, promotedMapping, snapshotsBeside } from "./fleet-mappings.ts";
+import { differingLinks } from "./snapshots/links.ts";
 import { type CopiedGame, copiedMapping } from "./snapshots/manifest.ts";
-import { type ScanOptions, scanBuild } from "./snapshots/store.ts";
+import { isSameFolder } from "./snapshots/paths.ts";
+import { readSnapshot, type ScannedBuild, type ScanOptions, scanBuild } from "./snapshots/store.ts";
 
 export interface TaggedBuild extends Pick<CopiedGame, "unstored" | "promotedBecause"> {
   readonly mapping: ImageCommand;
@@ -46,14 +48,27 @@ export async function taggedBuild(
   const tagged = shared
     ? { mapping: await promotedMapping(client, image, shared) }
     : await pendingBuild(image, command);
-  // Two checkouts that both give their files another tag have nothing new to promote. A promoted fleet no longer runs its own.
-  const isCheckout = build !== undefined && !running?.folder;
-  if (tagged && isCheckout && haveSharedImage(images, build.snapshot.id, tagged.mapping.snapshot?.id)) return undefined;
+  // A promoted fleet no longer runs its own files.
+  if (tagged && build && !running?.folder && (await staysApart(build, tagged, command))) return undefined;
   if (!tagged && earlier && running?.folder && running.snapshot?.id !== build?.snapshot.id)
     command.warned(
       `no fleet has image ${image} to promote, so this fleet goes back to the files of image ${earlier}, in ${folder}`,
     );
   return tagged && { ...tagged, promotedBecause };
+}
+
+/** Two checkouts have had different files under one image. They stay apart if the other has nothing new, or has its own saves. */
+async function staysApart(
+  own: ScannedBuild,
+  { mapping: { snapshot }, unstored }: TaggedBuild,
+  { images, dataDir }: Command,
+): Promise<boolean> {
+  if (!snapshot) return false;
+  const beside = snapshotsBeside(images, own.snapshot.id);
+  if (beside.some(({ id }) => id === snapshot.id)) return true;
+  if (!beside.some(({ id, source }) => id !== own.snapshot.id && isSameFolder(source, snapshot.source))) return false;
+  const files = unstored ?? (await readSnapshot(dataDir, snapshot));
+  return files !== undefined && differingLinks(own.entries, files.entries) !== "";
 }
 
 /** The new build that another fleet of this command has for the image, so that their order does not matter. */

@@ -122,6 +122,20 @@ test.for([undefined, "../saves"])(
   },
 );
 
+test.for([
+  ["live", "staging"],
+  ["staging", "live"],
+])("checkouts with their own saves stay apart if only one is rebuilt, in the order %s", async (order) => {
+  const { release, build, file, command, runs, saves } = await setUp();
+  for (const name of order) await release(name, 1, "../saves");
+  for (const tag of [2, 3, 4]) {
+    if (tag === 4) expect((await command("delete", "fleet", "live", "--yes")).code).toBe(0);
+    build("staging", `staging ${tag}`, "../saves");
+    expect((await command("apply", ...order.map((name) => file(name, tag)))).code).toBe(0);
+    expect([await runs(), await saves(), await runs("staging")]).toEqual(["live 1", "@/live/saves", `staging ${tag}`]);
+  }
+});
+
 test("a tested build is promoted under a second tag too, and so is a return to an earlier one", async () => {
   const { release, build, apply, runs } = await setUp();
   for (const name of ["staging", "live"]) await release(name, 1);
@@ -212,7 +226,8 @@ test("a new fleet is warned of the links, and passes them neither to its neighbo
   expect(await apply("neighbour", 2, "live")).toEqual(says(1, /Copy the build into @\/live\/build.*a new tag/));
   await release("live", 3, "../saves");
   await record(2);
-  expect([await apply("live", 2), await saves()]).toEqual([REFUSED, "@/live/saves"]);
+  for (const checkout of ["live", ""])
+    expect([await apply("live", 2, checkout), await saves()]).toEqual([REFUSED, "@/live/saves"]);
   expect(await command("rollout", "undo", "live")).toEqual(says(1, /@\/staging\/saves.*--force/));
   expect((await command("rollout", "undo", "live", "--force")).code).toBe(0);
 });
@@ -234,6 +249,24 @@ test("a fleet without a folder follows the links of the folder that it runs", as
   await apply("live", 1, "");
   await release("staging", 2, "../saves");
   expect([await apply("live", 2, ""), await runs()]).toEqual([{ code: 0, err: "" }, "staging 2"]);
+});
+
+test("a fleet without a folder follows a fleet that has a folder for each release, but no other fleet", async () => {
+  const { release, build, apply, record, at, runs } = await setUp();
+  await release("live", 1);
+  await record(1);
+  await apply("follower", 1, "");
+  await release("staging", 2, "../saves");
+  expect(await apply("follower", 2, "")).toEqual(REFUSED);
+  build("next", "live 3", at("shared"));
+  await apply("live", 3, "next");
+  expect([await apply("follower", 3, ""), await runs("follower")]).toEqual([{ code: 0, err: "" }, "live 3"]);
+});
+
+test("a fleet that stops declaring its folder does not get another checkout's saves", async () => {
+  const { release, apply, saves } = await setUp();
+  for (const name of ["staging", "live"]) await release(name, 1, "../saves");
+  expect([await apply("live", 1, ""), await saves()]).toEqual([REFUSED, "@/live/saves"]);
 });
 
 test.for(["changed", "gone"])(

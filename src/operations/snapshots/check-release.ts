@@ -36,9 +36,10 @@ export async function checkRelease(
   const link = image ? `in the snapshot of image ${image}, ${changes.lost}` : join(source, changes.lost);
   const problem = `${link} ${describeLoss(changes, image ? " and give the image a new tag" : "")}`;
   if (isUnchanged) return [problem, ...warnings];
+  const undo = image ? ". To return to an earlier revision as it is, use rollout undo with --force" : "";
   throw new StadionError(
     "Refused",
-    `${problem}. If the link is meant to go, ${withoutCopy}. Later releases can copy again`,
+    `${problem}. If the link is meant to go, ${withoutCopy}. Later releases can copy again${undo}`,
   );
 }
 

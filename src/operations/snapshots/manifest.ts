@@ -8,7 +8,6 @@ import {
   LOCAL_FOLDER_ANNOTATION,
   SNAPSHOT_CWD,
   type Snapshot,
-  sourceFolder,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
@@ -84,6 +83,11 @@ export interface CopiedGame extends NextGame {
   readonly promotedBecause?: string | undefined;
 }
 
+interface UndeclaredGame extends NextGame {
+  /** The fleet runs an earlier release from the same source, so it has those saves already. */
+  readonly isFollowing: boolean;
+}
+
 interface SnapshotMapping {
   readonly mapping: ImageCommand;
   /** Stores its snapshot. */
@@ -146,13 +150,12 @@ async function checkKept(copied: CopiedGame, dataDir: string): Promise<string[]>
 }
 
 /** Checks the snapshot that a fleet gets without declaring a folder. Returns warnings, and throws as `snapshotMapping` does. */
-export async function checkUndeclared(next: NextGame, snapshot: Snapshot, dataDir: string): Promise<string[]> {
+export async function checkUndeclared(next: UndeclaredGame, snapshot: Snapshot, dataDir: string): Promise<string[]> {
   const files = await readSnapshot(dataDir, snapshot);
   if (!files) return [];
   const { image = "" } = next.game;
   const remedy = `Copy the build into a folder of the fleet's own, declare that with ${LOCAL_FOLDER_ANNOTATION}, and give the image a new tag`;
-  const staysInFolder = next.running && isSameFolder(sourceFolder(next.running), snapshot.source);
-  const shared = !staysInFolder && (await checkPromotion(files, { ...next, dataDir, image, remedy }));
+  const shared = !next.isFollowing && (await checkPromotion(files, { ...next, dataDir, image, remedy }));
   return [
     ...(shared ? [shared] : []),
     ...(await checkRelease(files, { ...releaseOf(next, snapshot, dataDir), image })),
