@@ -44,8 +44,8 @@ function destination({ world, code }: Query): AllocateRequest {
 
 /** Undefined if the players need another lobby. The match UID keeps them out of whatever the server hosts next. */
 async function rejoin({ from, match, lost, world, code }: Query, seats: Seats): Promise<Match | undefined> {
-  if (from === undefined || from === lost) return undefined;
-  const name = { fleet: "lobby", name: from, matchUid: match, world: world ?? code };
+  if (!from || from === lost) return undefined;
+  const name = { fleet: "lobby", name: from, matchUid: match || undefined, world: world ?? code };
   return stadion.joinMatch(name, seats).catch((error: unknown) => {
     const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
     const isOlderCluster = error instanceof InvalidRequestError && error.reason === "BAD_POLICY";

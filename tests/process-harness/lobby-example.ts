@@ -94,7 +94,8 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   expect(await ask(lost)).toMatchObject({ reason: "WORLD_UNAVAILABLE" });
   expect((await serverOf(two)).metadata.labels).toMatchObject({ "agones.dev/sdk-name": two.name });
   expect(await ask("code=castel")).toMatchObject({ reason: "MATCH_NOT_FOUND" });
-  expect(await ask(`world=castle&from=${two.name}&match=${two.match}`)).toMatchObject({ reason: "WORLD_FULL" });
+  for (const last of [`from=${two.name}&match=${two.match}`, `from=${two.name}&match=`, "from=&match="])
+    expect(await ask(`world=castle&${last}`)).toMatchObject({ reason: "WORLD_FULL" });
 
   await cluster.killSdkServer(await serverOf(three));
   await eventually(async () => expect(await seatsOf(three)).toEqual([three.tickets[0]]), { within: 90_000 });
