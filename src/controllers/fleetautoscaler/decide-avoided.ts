@@ -9,8 +9,7 @@ import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
-import { isWhollyReplaced } from "#rules/match/marks.ts";
-import { readMatch } from "#rules/match/read.ts";
+import { isClosedToBackfills } from "#rules/match/marks.ts";
 
 export interface FleetServers {
   readonly fleet: Fleet;
@@ -52,9 +51,7 @@ export interface Fill {
 export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
   servers().filter(
     (server) =>
-      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") ||
-        readMatch(server).world ||
-        isWhollyReplaced(server)) &&
+      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || isClosedToBackfills(server)) &&
       !isBeingDeleted(server),
   );
 

@@ -7,7 +7,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { isRetired } from "#rules/gameserver/drain.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { readMatch } from "#rules/match/read.ts";
+import { isClosedToBackfills } from "#rules/match/marks.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";
@@ -185,7 +185,7 @@ function capacityOf(server: GameServer, unit: BufferUnit): Capacity | undefined 
   const isReady = state === "Ready";
   if (unit.kind === "server") return { used: state === "Allocated" ? 1 : 0, free: isReady ? 1 : 0, isReady };
   const { count = 0n, capacity = 0n } = fillOf(unit.kind, server.status, unit.key) ?? {};
-  const isClosed = state === "Reserved" || isRetired(server) || readMatch(server).world !== undefined;
+  const isClosed = state === "Reserved" || isRetired(server) || isClosedToBackfills(server);
   // Sums of these must stay exact, and a counter's capacity can be 2^63.
   const free = isClosed ? 0 : Math.max(0, Math.min(2 ** 31, Number(capacity - count)));
   return { used: Number(count), free, isReady };

@@ -8,8 +8,7 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
-import { isWhollyReplaced } from "#rules/match/marks.ts";
-import { readMatch } from "#rules/match/read.ts";
+import { isClosedToBackfills } from "#rules/match/marks.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type CapacityKind, entryOf, fillOf } from "../fleetautoscaler/decide-avoided.ts";
 import { boundsOf, effectivePolicy } from "../fleetautoscaler/decide-behavior.ts";
@@ -41,7 +40,7 @@ export function capacityMetrics(registry: Registry, sources: CapacitySources): v
   });
 
   const isJoinable = (server: GameServer): boolean => {
-    if (server.status?.state !== "Allocated" || readMatch(server).world || isWhollyReplaced(server)) return false;
+    if (server.status?.state !== "Allocated" || isClosedToBackfills(server)) return false;
     const node = nodes.lister.get(server.status.nodeName ?? "");
     return eligibilityOf(server, node ? nodeAvailability(node, taints) : "Available", undefined).rank !== "Never";
   };

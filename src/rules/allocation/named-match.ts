@@ -8,7 +8,7 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 import { isInMatch } from "../match/read.ts";
-import { own } from "./selectors.ts";
+import { avoidsWorlds, own } from "./selectors.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
@@ -162,13 +162,13 @@ export function namesMatchByLabel(
  * Whether a selector skips a server that all of its matches have left. That game may still run, so a player or a label that
  * names it reaches it. A match ID means the current server.
  */
-export const avoidsReplaced = (
-  { gameServerState, matchLabels, lists }: GameServerSelector,
-  naming: MatchNaming,
-): boolean =>
-  gameServerState === "Allocated" &&
-  !Object.values(lists ?? {}).some(({ containsValue }) => containsValue) &&
-  (naming !== "Yes" || own(matchLabels, MATCH_LABEL) !== undefined);
+export function avoidsReplaced(selector: GameServerSelector, naming: MatchNaming): boolean {
+  const { gameServerState, matchLabels, lists } = selector;
+  const hasPlayer = Object.values(lists ?? {}).some(({ containsValue }) => containsValue);
+  // Any mention of the world's label counts as naming, but a replaced server hosts no world.
+  const hasName = naming === "Yes" && avoidsWorlds(selector) && own(matchLabels, MATCH_LABEL) === undefined;
+  return gameServerState === "Allocated" && !hasPlayer && !hasName;
+}
 
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>
   selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");

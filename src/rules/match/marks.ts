@@ -49,6 +49,10 @@ export function isWhollyReplaced(server: GameServer): boolean {
   return isComplete && labels.length > 0 && labels.every((label) => marks.get(label)?.replaced);
 }
 
+/** True if only a request that names the server's match can reach it. Its free slots are therefore no buffer. */
+export const isClosedToBackfills = (server: GameServer): boolean =>
+  readMatch(server).world !== undefined || isWhollyReplaced(server);
+
 /** The ID of the client's call that took the server. Empty if it is unknown, or another call has got the server too. */
 export const nonceOf = ({ metadata }: GameServer): string => metadata.annotations?.[NONCE_ANNOTATION] ?? "";
 

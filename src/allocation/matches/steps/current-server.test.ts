@@ -1,5 +1,6 @@
 /** tests/clients/scenarios/current-server.ts has the cases with several clusters. */
 import { expect, test } from "vitest";
+import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { matchKeyOf } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -137,6 +138,9 @@ test("a replaced server is reached by a label that only it has, but not by a gam
   expect(await by({ code: "AB12" })).toMatchObject({ gameServerName: "a" });
   await expect(by({ mode: "duel" })).rejects.toThrow("NO_SERVER");
   await expect(by({ match: "m" })).rejects.toThrow("NO_SERVER");
+  const matchExpressions = [{ key: WORLD_LABEL, operator: "DoesNotExist" as const }];
+  const noWorld = allocate({ selectors: [{ gameServerState: "Allocated", matchExpressions }], excludeServers: ["b"] });
+  await expect(noWorld).rejects.toThrow("NO_SERVER");
 });
 
 test("a backfill reaches a shared server while one of its rooms goes on", async () => {
