@@ -45,7 +45,7 @@ function destination({ world, code }: Query): AllocateRequest {
 /** Undefined if the players need another lobby. The match UID keeps them out of whatever the server hosts next. */
 async function rejoin({ from, match, lost, world, code }: Query, seats: Seats): Promise<Match | undefined> {
   if (!from || from === lost) return undefined;
-  const name = { fleet: "lobby", name: from, matchUid: match || undefined, world: world ?? code };
+  const name = { fleet: "lobby", name: from, matchUid: match || undefined, world: code ?? world };
   return stadion.joinMatch(name, seats).catch((error: unknown) => {
     const refusals = [NoServerError, ServerEndedError, MatchNotFoundError, UnavailableError];
     const isOlderCluster = error instanceof InvalidRequestError && error.reason === "BAD_POLICY";

@@ -96,14 +96,13 @@ export const snapshotsBeside = (map: ImageMap, id: string): Snapshot[] =>
     .flatMap(mappingsIn)
     .flatMap(({ snapshot }) => snapshot ?? []);
 
-/** True if the snapshot `next` is from the folder that a fleet runs, or from another fleet that has run the same snapshot. */
+/** True if the snapshot `next` is from another fleet that has also run the snapshot of this one. */
 export async function followsRelease(
   client: Client,
   map: ImageMap,
   { fleet, running }: { readonly fleet: string; readonly running: ImageCommand | undefined },
   next: Snapshot,
 ): Promise<boolean> {
-  if (running && isSameFolder(sourceFolder(running), next.source)) return true;
   if (!running?.snapshot) return false;
   const { uses } = await fleetUses(client);
   const fleetsWith = ({ id }: Snapshot): Set<string | undefined> =>

@@ -63,7 +63,7 @@ async function setUp() {
       build(name, `${name} ${tag}`, link);
       return apply(name, tag);
     },
-    record: async (number: number) => recordRevision(client, await fleet("live"), number),
+    record: async (number: number, name = "live") => recordRevision(client, await fleet(name), number),
     runs: async (name = "live") => readFileSync(await inSnapshot(name, "game"), "utf8"),
     saves: async () => readlinkSync(await inSnapshot("live", "saves")).replace(home, "@"),
     state: async () => [await loadImages(client), (await client.list(FLEETS)).items],
@@ -267,6 +267,15 @@ test("a fleet that stops declaring its folder does not get another checkout's sa
   const { release, apply, saves } = await setUp();
   for (const name of ["staging", "live"]) await release(name, 1, "../saves");
   expect([await apply("live", 1, ""), await saves()]).toEqual([REFUSED, "@/live/saves"]);
+});
+
+test("a fleet without a folder keeps its saves when another that has run its build moves to other saves", async () => {
+  const { release, apply, record, saves } = await setUp();
+  await release("live", 1, "../saves");
+  await apply("staging", 1, "live");
+  await record(1, "staging");
+  await release("staging", 2, "../saves");
+  expect([await apply("live", 2, ""), await saves()]).toEqual([REFUSED, "@/live/saves"]);
 });
 
 test.for(["changed", "gone"])(

@@ -3,7 +3,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { ImageCommand } from "#api/stadion/image-map.ts";
 import type { TreeEntry } from "#runtime/file-tree.ts";
 import { StadionError } from "../errors.ts";
-import { differingLinks } from "./links.ts";
+import { differingLinks, keepsLinks } from "./links.ts";
 import { type BuildFiles, listBuild, readSnapshot, type SnapshotFiles } from "./store.ts";
 
 export interface Promotion {
@@ -14,6 +14,8 @@ export interface Promotion {
   readonly running: ImageCommand | undefined;
   /** What the fleet's own folder has now. */
   readonly own?: BuildFiles | undefined;
+  /** The snapshot is the next release of a fleet that has run this one's build, so it may add links. */
+  readonly isFollowing?: boolean;
   /** How to give the fleet this build with its own links, as an instruction. */
   readonly remedy: string;
 }
@@ -24,7 +26,7 @@ export interface Promotion {
  */
 export async function checkPromotion(
   { snapshot, entries }: SnapshotFiles,
-  { dataDir, image, fleet, running, own, remedy }: Promotion,
+  { dataDir, image, fleet, running, own, isFollowing, remedy }: Promotion,
 ): Promise<string | undefined> {
   const subject = `image ${image} is a snapshot of ${snapshot.source}`;
   const describe = (links: string): string =>
@@ -36,7 +38,7 @@ export async function checkPromotion(
   }
   const current = await runningEntries(dataDir, running);
   const links = differingLinks(current ?? [], entries);
-  if (!links) return undefined;
+  if (!links || (isFollowing && current && keepsLinks(current, entries))) return undefined;
   const reason = current
     ? "Its links out of the build must be those that the fleet has now, so that the fleet keeps its own saves"
     : "The fleet's current build is missing, so it is not known whether those are its own saves";

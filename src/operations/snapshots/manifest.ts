@@ -8,13 +8,14 @@ import {
   LOCAL_FOLDER_ANNOTATION,
   SNAPSHOT_CWD,
   type Snapshot,
+  sourceFolder,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "../errors.ts";
 import { gameOf } from "../images.ts";
 import { listRevisions, rollbackWarning } from "../rollout.ts";
 import { usedImages } from "../used-images.ts";
-import { checkPromotion } from "./check-promotion.ts";
+import { checkPromotion, type Promotion } from "./check-promotion.ts";
 import { checkRelease, type Release } from "./check-release.ts";
 import { withRecordedLinks } from "./links.ts";
 import { isSameFolder, pathProblem, variableWarnings } from "./paths.ts";
@@ -83,11 +84,6 @@ export interface CopiedGame extends NextGame {
   readonly promotedBecause?: string | undefined;
 }
 
-interface UndeclaredGame extends NextGame {
-  /** The fleet runs an earlier release from the same source, so it has those saves already. */
-  readonly isFollowing: boolean;
-}
-
 interface SnapshotMapping {
   readonly mapping: ImageCommand;
   /** Stores its snapshot. */
@@ -150,12 +146,17 @@ async function checkKept(copied: CopiedGame, dataDir: string): Promise<string[]>
 }
 
 /** Checks the snapshot that a fleet gets without declaring a folder. Returns warnings, and throws as `snapshotMapping` does. */
-export async function checkUndeclared(next: UndeclaredGame, snapshot: Snapshot, dataDir: string): Promise<string[]> {
+export async function checkUndeclared(
+  next: NextGame & Pick<Promotion, "isFollowing">,
+  snapshot: Snapshot,
+  dataDir: string,
+): Promise<string[]> {
   const files = await readSnapshot(dataDir, snapshot);
   if (!files) return [];
   const { image = "" } = next.game;
   const remedy = `Copy the build into a folder of the fleet's own, declare that with ${LOCAL_FOLDER_ANNOTATION}, and give the image a new tag`;
-  const shared = !next.isFollowing && (await checkPromotion(files, { ...next, dataDir, image, remedy }));
+  const staysInFolder = next.running && isSameFolder(sourceFolder(next.running), snapshot.source);
+  const shared = !staysInFolder && (await checkPromotion(files, { ...next, dataDir, image, remedy }));
   return [
     ...(shared ? [shared] : []),
     ...(await checkRelease(files, { ...releaseOf(next, snapshot, dataDir), image })),
