@@ -14,17 +14,18 @@ export const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
-const moved = (harness: string, from: string, to: string): Edit => ({
+const moved = (helper: string, from: string, to: string): Edit => ({
   why: "The module has moved.",
-  file: `tests/controller-harness/${harness}.ts`,
+  file: `tests/${helper}.ts`,
   from: `#allocation/${from}.ts`,
   to: `#allocation/${to}.ts`,
 });
 
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
 export const REPAIRS: readonly Edit[] = [
-  moved("allocation", "write/engine", "engine"),
-  moved("world", "write/engine", "engine"),
-  moved("fake-clusters", "route/cluster-metrics", "report/cluster-metrics"),
-  moved("scripted-places", "matches/match-message", "matches/messages"),
+  moved("controller-harness/allocation", "write/engine", "engine"),
+  moved("controller-harness/world", "write/engine", "engine"),
+  moved("controller-harness/fake-clusters", "route/cluster-metrics", "report/cluster-metrics"),
+  moved("controller-harness/scripted-places", "matches/match-message", "matches/messages"),
+  moved("kubernetes/rig/embedded", "write/engine", "engine"),
 ];
