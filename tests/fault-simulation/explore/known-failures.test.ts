@@ -364,6 +364,24 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ stalledAt: 7 }, { result: "Running" }],
   },
+  "getMatch returns a crashed server after its ID was allocated again, if a cache is stale": {
+    history: ({ stalledAt = 5, since = 9, name = "relists" }) => [
+      [taken("eu-a", 1), became("eu-a", "Unhealthy", 6), taken("eu-b", 6.5), joined("eu-b", 8)],
+      fault(name, "eu", ["allocator"], stalledAt, 10),
+      called("get", since, since + 0.1, { server: "eu-a", result: "Running" }),
+    ],
+    misses: [{ stalledAt: 7 }, { since: 30 }, { name: "slow-api" }],
+  },
+  "a join by ID holds seats on both servers if a repeat takes a second one while the match's region is slow": {
+    history: ({ by = "id", region = "us", call = "repeat" }) => [
+      [playing("us-a"), fault("slow-api", region, PROGRAMS, 19, 30), repeat(call)],
+      { type: "requested", match: "friends", kind: "guests", host: { match, by }, seats: ["cat"], at: 19.5 },
+      stored("us-a", "allocator", "Allocated", 20.5, { request: match, seats: ["cat"] }),
+      stored("eu-b", "allocator", "Allocated", 22.5, { request: match, seats: ["cat"] }),
+      called("join", 19.5, 23, { server: "eu-b", party: "friends" }),
+    ],
+    misses: [{ by: "result" }, { region: "eu" }, { call: "allocate" }],
+  },
 };
 
 const request = { type: "requested", match, kind: "private", values, seats, holdMs: 20_000, at: 0 };

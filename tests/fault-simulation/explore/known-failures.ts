@@ -15,6 +15,7 @@ import {
   hasEndedSpare,
   isCutOff,
   LONGEST_ELECTION_MS,
+  mayLackEnd,
   mayLackMatch,
   meetsApiOutage,
   ofCall,
@@ -372,14 +373,33 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: [SPLIT],
     features: ["keys", "load-seconds"],
     isById: true,
-    shows: ofCall(({ call, match, server, result, since }, _, { ofServer, facts }) => {
-      const states = select(ofServer, "became");
-      const taken = states.findLastIndex((each) => each.match === match);
-      const end = states[taken + 1];
-      if (call !== "get" || result !== "Loading" || taken < 0 || !end) return false;
-      return facts
-        .faults(["allocator"], { server }, since, since)
-        .some(({ fault, at }) => fault === "stalls" && at <= end.at);
+    shows: ofCall(
+      (entry, _, evidence) =>
+        entry.call === "get" && entry.result === "Loading" && mayLackEnd(entry, ["stalls"], evidence),
+    ),
+  },
+  {
+    name: "getMatch returns a crashed server after its ID was allocated again, if a cache is stale",
+    rules: [SPLIT],
+    features: ["keys", "crashes"],
+    isById: true,
+    shows: ofCall(
+      (entry, _, evidence) =>
+        entry.call === "get" && entry.result === "Running" && mayLackEnd(entry, ["stalls", "relists"], evidence),
+    ),
+  },
+  {
+    name: "a join by ID holds seats on both servers if a repeat takes a second one while the match's region is slow",
+    rules: ["a join holds seats on one server"],
+    features: ["keys", "repeats", "joins"],
+    isById: true,
+    shows: ofCall((entry, home, evidence) => {
+      const { facts } = evidence;
+      return (
+        facts.request(entry.party)?.host?.by === "id" &&
+        isHindered(entry, home, facts) &&
+        callsThatTook(evidence, home).some((each) => each.call === "repeat" && isHindered(each, home, facts))
+      );
     }),
   },
 ];
