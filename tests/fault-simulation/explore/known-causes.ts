@@ -226,6 +226,15 @@ export function wasSplitByFullRegion(_: EntryOf<"called">, home: string | undefi
   );
 }
 
+/** Whether the report that got the players' server had to skip the region of the entry's server, which the other report used. */
+export function wasSplitBySkippedRegion(_: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
+  const { ofMatch, facts } = evidence;
+  const [own, other] = splitReports(evidence);
+  if (!own || !other || other.server !== select(ofMatch, "joined").at(-1)?.server) return false;
+  const skipped = facts.regionOf(own.server);
+  return home !== undefined && other.backend.startsWith(home) && isHindered(other, skipped, facts);
+}
+
 /** Whether the match's latest server before two reports was one that they do not name, and that had ended in another region. */
 export function wasSplitByEndedSpare(evidence: Evidence): boolean {
   const { ofMatch, facts } = evidence;

@@ -198,6 +198,14 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ readyAt: 5 }, { isSilent: false }],
   },
+  "two reports of a crash get servers in separate clusters if one of them skips a failing cluster": {
+    history: ({ until = 19, backend = "eu-1" }) => [
+      [playing("eu-a"), fault("slow-api", "us", PROGRAMS, 3, until)],
+      [report(backend, "eu-b", 20.2), report("us-1", "us-b", 20.3), joined("eu-b", 21)],
+      called("repeat", 40, 40.1, { server: "us-b" }),
+    ],
+    misses: [{ until: 5 }, { backend: "us-2" }],
+  },
   "two reports of a crash get servers in separate clusters if the match had a second server before": {
     history: ({ spare = "us-a", hasEnded = true }) => [
       [playing("eu-a"), became("eu-a", "Unhealthy", 19)],

@@ -28,6 +28,7 @@ import {
   wasResetAfterReady,
   wasSplitByEndedSpare,
   wasSplitByFullRegion,
+  wasSplitBySkippedRegion,
   wasSplitInApiOutage,
 } from "./known-causes.ts";
 
@@ -181,6 +182,13 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     features: ["failover", "double-reports"],
     isById: true,
     shows: ofCall(wasSplitByFullRegion),
+  },
+  {
+    name: "two reports of a crash get servers in separate clusters if one of them skips a failing cluster",
+    rules: [SPLIT],
+    features: ["mesh", "double-reports"],
+    isById: true,
+    shows: ofCall(wasSplitBySkippedRegion),
   },
   {
     name: "two reports of a crash get servers in separate clusters if the match had a second server before",
