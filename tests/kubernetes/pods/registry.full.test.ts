@@ -155,7 +155,8 @@ test("the arm64 sidecar takes a game through Ready and a match", async () => {
   await cluster.helm("rollback", RELEASE);
 });
 
-test("Podman pushes a new tag for amd64 and arm64", async () => {
+// This build can take over ten minutes on two busy cores.
+test("Podman pushes a new tag for amd64 and arm64", { timeout: 1_800_000 }, async () => {
   const login = (program: string): string =>
     `printf %s "$REGISTRY_PASSWORD" | ${program} login "\${REGISTRY%%/*}" --username "$REGISTRY_USER" --password-stdin`;
   const push = `${guide('--registry "$REGISTRY"\n').trim()} --tag ${NEXT_TAG}`;
