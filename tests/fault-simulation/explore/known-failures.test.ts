@@ -373,12 +373,12 @@ const EXAMPLES: Record<string, Example> = {
     misses: [{ stalledAt: 7 }, { result: "Running" }],
   },
   "getMatch returns a crashed server after its ID was allocated again, if a cache is stale": {
-    history: ({ stalledAt = 5, since = 9, name = "relists" }) => [
-      [taken("eu-a", 1), became("eu-a", "Unhealthy", 6), taken("eu-b", 6.5), joined("eu-b", 8)],
+    history: ({ stalledAt = 5, since = 9, name = "relists", end = "Unhealthy" }) => [
+      [taken("eu-a", 1), became("eu-a", end, 6), taken("eu-b", 6.5), joined("eu-b", 8)],
       fault(name, "eu", ["allocator"], stalledAt, 10),
       called("get", since, since + 0.1, { server: "eu-a", result: "Running" }),
     ],
-    misses: [{ stalledAt: 7 }, { since: 30 }, { name: "slow-api" }],
+    misses: [{ stalledAt: 7 }, { since: 30 }, { name: "slow-api" }, { end: "Shutdown" }],
   },
   "a join by ID holds seats on both servers if a repeat takes a second one while the match's region is slow": {
     history: ({ by = "id", region = "us", call = "repeat" }) => [

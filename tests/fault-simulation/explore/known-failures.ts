@@ -393,7 +393,10 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     isById: true,
     shows: ofCall(
       (entry, _, evidence) =>
-        entry.call === "get" && entry.result === "Running" && mayLackEnd(entry, ["stalls", "relists"], evidence),
+        entry.call === "get" &&
+        entry.result === "Running" &&
+        select(evidence.ofServer, "became").some(({ state, at }) => state === "Unhealthy" && at <= entry.since) &&
+        mayLackEnd(entry, ["stalls", "relists"], evidence),
     ),
   },
   {
