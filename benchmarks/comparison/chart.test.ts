@@ -37,4 +37,5 @@ test("results that are about the same get no bars", () => {
 test("times that differ by no more than the machine's drift are left out", () => {
   const shows = (stadion: number, agones: number) => exceedsDrift({ title: "Time", unit: "ms", stadion, agones });
   expect([shows(1330, 1680), shows(37, 34), shows(27, 421), shows(235, 99)]).toEqual([false, false, true, true]);
+  expect([shows(23, 31), shows(165, 102)]).toEqual([false, true]);
 });

@@ -19,7 +19,7 @@ const BENCHMARKS = join(import.meta.dirname, "..");
 const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(2701 + index));
 
 /** The ratio by which the same measurement can differ between runs on one machine. */
-const DRIFT = 1.3;
+const DRIFT = 1.5;
 
 export const exceedsDrift = ({ unit, stadion, agones }: Comparison): boolean =>
   unit !== "ms" || Math.max(stadion, agones) > DRIFT * Math.min(stadion, agones);
