@@ -35,14 +35,13 @@ export function compileSelectors(
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
-    const naming = matchNaming(spec, selector, peers);
-    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector, naming)];
+    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector, spec, peers)];
     const matches: Matcher = (server) =>
       isMatch(server) &&
       !isKeptForCheck(server, selector) &&
       !(skipsWorlds && readMatch(server).world) &&
       !(skipsReplaced && isWhollyReplaced(server));
-    return { selector, state, naming, matches };
+    return { selector, state, skipsReplaced, matches };
   });
   // A named world is joined whatever the selectors say.
   const isSelected: Matcher = (server) =>
@@ -57,8 +56,9 @@ export function compileSelectors(
   const requestKey = [need, isAllowed && [...excluded], hasParameters(spec) && spec.parameters]
     .map((each) => (each ? keyOf(each) : ""))
     .join("");
-  return selectors.map(({ selector, state, naming, matches }) => {
+  return selectors.map(({ selector, state, skipsReplaced, matches }) => {
     const scope = scopeName(namespace, state);
+    const naming = matchNaming(spec, selector, peers);
     const ofParameters = parameterClauses(spec, selector, naming).map((clause) => clause.matches);
     return {
       scope,
@@ -68,7 +68,7 @@ export function compileSelectors(
       ...nameTests(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: [hasSeats, isAllowed, ...ofParameters].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey + naming,
+      selectorKey: keyOf(selector) + requestKey + naming + skipsReplaced,
       preference,
       preferenceKey,
     };

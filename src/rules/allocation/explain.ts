@@ -49,14 +49,13 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
   return (spec.selectors ?? []).values().map((selector) => {
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
     const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : accepted;
-    const naming = matchNaming(spec, selector, peers);
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
         { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
-        ...when(avoidsReplaced(selector, naming), "has not been replaced", (server) => !isWhollyReplaced(server)),
-        ...parameterClauses(spec, selector, naming),
+        ...when(avoidsReplaced(selector, spec, peers), "has not been replaced", (server) => !isWhollyReplaced(server)),
+        ...parameterClauses(spec, selector, matchNaming(spec, selector, peers)),
         ...ofRequest,
         ...eligibilityClauses(eligibilityOf, reachable, chosen),
         ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),

@@ -8,7 +8,7 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 import { isInMatch } from "../match/read.ts";
-import { avoidsWorlds, own } from "./selectors.ts";
+import { own } from "./selectors.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
@@ -44,11 +44,11 @@ const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean 
   );
 
 /** Games show room through a flag, so a label names nothing if it is a boolean or the request changes it. */
-const possibleNames = ({ matchLabels }: GameServerSelector, spec: GameServerAllocationSpec): [string, string][] =>
-  Object.entries(matchLabels ?? {}).filter(
-    ([key, value]) =>
-      key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (own(spec.metadata?.labels, key) ?? value) === value,
-  );
+const mayBeName = ([key, value]: Name, spec: GameServerAllocationSpec): boolean =>
+  key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (own(spec.metadata?.labels, key) ?? value) === value;
+
+const possibleNames = ({ matchLabels }: GameServerSelector, spec: GameServerAllocationSpec): Name[] =>
+  Object.entries(matchLabels ?? {}).filter((label) => mayBeName(label, spec));
 
 /** Beside a condition on capacity, a label names a match only if the request would give it to a new one. */
 function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): Names {
@@ -159,15 +159,21 @@ export function namesMatchByLabel(
 }
 
 /**
- * Whether a selector skips a server that all of its matches have left. That game may still run, so a player or a label that
- * names it reaches it. A match ID means the current server.
+ * Whether a selector skips a server that all of its matches have left. That game may still run, so a player, or a label that
+ * no other server has, reaches it. A match ID means the current server.
  */
-export function avoidsReplaced(selector: GameServerSelector, naming: MatchNaming): boolean {
-  const { gameServerState, matchLabels, lists } = selector;
-  const hasPlayer = Object.values(lists ?? {}).some(({ containsValue }) => containsValue);
-  // Any mention of the world's label counts as naming, but a replaced server hosts no world.
-  const hasName = naming === "Yes" && avoidsWorlds(selector) && own(matchLabels, MATCH_LABEL) === undefined;
-  return gameServerState === "Allocated" && !hasPlayer && !hasName;
+export function avoidsReplaced(selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean {
+  const { gameServerState, matchLabels = {}, matchExpressions = [], lists = {} } = selector;
+  if (gameServerState !== "Allocated" || Object.values(lists).some(({ containsValue }) => containsValue)) return false;
+  const required = [
+    ...Object.entries(matchLabels).map(([key, value]) => ({ key, values: [value] })),
+    ...matchExpressions.filter(({ operator }) => operator === "In"),
+  ];
+  return !required.some(({ key, values = [] }) => {
+    if (!peers || key === MATCH_LABEL || !values.every((value) => mayBeName([key, value], spec))) return false;
+    const servers = new Set(values).values().flatMap((value) => peers.withLabel(key, value));
+    return servers.drop(1).next().done;
+  });
 }
 
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>

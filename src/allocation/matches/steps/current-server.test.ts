@@ -143,6 +143,41 @@ test("a replaced server is reached by a label that only it has, but not by a gam
   await expect(noWorld).rejects.toThrow("NO_SERVER");
 });
 
+const code = { "agones.dev/sdk-room": "AB12" };
+const room = { players: { minAvailable: 1 } };
+const oneOf = (key: string, ...values: string[]) => [{ key, operator: "In" as const, values }];
+
+/** The match has left `a`, which alone has the room code and the flag `open`. Its replacement is `b`, and `c` is Ready. */
+async function replaceRoom() {
+  const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"), lobbyServer("c"));
+  await allocate({ ...match, metadata: { labels: { ...code, open: "true", mode: "duel" } } });
+  await allocate({ ...match, excludeServers: ["a"], metadata: { labels: { mode: "duel" } } });
+  await world.settle();
+  return async (selector: object, fallback = {}, request = {}) => {
+    const selectors = [{ gameServerState: "Allocated" as const, ...selector }, fallback];
+    return (await allocate({ selectors, excludeServers: ["b"], ...request })).gameServerName;
+  };
+}
+
+test.for([
+  ["with a fallback", { matchLabels: code }],
+  ["with free room", { matchLabels: code, lists: room }],
+  ["in an expression", { matchExpressions: oneOf("agones.dev/sdk-room", "XY", "AB12") }],
+  ["that Ready servers must have too", { matchLabels: code, lists: room }, { matchLabels: code }],
+  ["that a new server would get", { matchLabels: code }, {}, { metadata: { labels: code } }],
+] as const)("a replaced server is reached by a room code %s", async ([, selector, fallback, request]) => {
+  expect(await (await replaceRoom())(selector, fallback, request)).toBe("a");
+});
+
+test.for([
+  ["a flag", { matchLabels: { open: "true" } }],
+  ["a flag in an expression", { matchExpressions: oneOf("open", "true") }],
+  ["modes, of which no server has one", { matchExpressions: oneOf("mode", "duel", "ctf") }],
+  ["a label that the request changes", { matchLabels: code }, { metadata: { labels: { "agones.dev/sdk-room": "" } } }],
+] as const)("a backfill by %s skips a replaced server", async ([, selector, request]) => {
+  expect(await (await replaceRoom())(selector, {}, request)).toBe("c");
+});
+
 test("a backfill reaches a shared server while one of its rooms goes on", async () => {
   const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"), lobbyServer("c"));
   await allocate(match);
