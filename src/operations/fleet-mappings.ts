@@ -81,6 +81,18 @@ export async function mappingInUse(
   );
 }
 
+/** The snapshot that a fleet, or one of its revisions, has for the image. */
+export async function snapshotInUse(
+  client: Client,
+  map: ImageMap,
+  image: string,
+  fleet: string,
+): Promise<Snapshot | undefined> {
+  const snapshot = mappedCommand(map, image, fleet)?.snapshot;
+  const isUsed = snapshot && (await fleetUses(client)).uses.some((use) => use.image === image && use.fleet === fleet);
+  return isUsed ? snapshot : undefined;
+}
+
 const mappingsIn = (shared: ImageCommand): ImageCommand[] => [
   shared,
   ...Object.values(shared.fleets ?? {}).map(({ mapping }) => mapping),

@@ -26,6 +26,7 @@ import {
   assignMapping,
   followsRelease,
   previewMapping,
+  snapshotInUse,
   unassignMapping,
 } from "./fleet-mappings.ts";
 import { fleetMapping, gameOf, loadImages } from "./images.ts";
@@ -124,7 +125,8 @@ export async function mapLocalFolder(
   const { image = "", command = [], args = [] } = game;
   const mapped = mappedCommand(images, image);
   const running = before && fleetMapping(images, before);
-  const nextGame = { game, fleet: before, running, keepsServers: !preview.replacesServers };
+  const earlier = await snapshotInUse(client, images, image, fleet);
+  const nextGame = { game, fleet: before, running, earlier, keepsServers: !preview.replacesServers };
   if (typeof folder !== "string") {
     // The annotation stays if another tool has set it.
     if (!next.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION])

@@ -14,7 +14,7 @@ import {
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
 import { fleetMapping, gameOf, imagesOf } from "./images.ts";
-import { runningEntries } from "./snapshots/check-promotion.ts";
+import { onlyDropsLinks, runningEntries } from "./snapshots/check-promotion.ts";
 import { changedLinks, differingLinks } from "./snapshots/links.ts";
 import { originalCodeWarnings } from "./snapshots/original-code.ts";
 import { isSameFolder } from "./snapshots/paths.ts";
@@ -93,7 +93,8 @@ async function snapshotProblem(
       message: `the snapshot of revision ${number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
       needsForce: true,
     };
-  const others = isPromoted && differingLinks((await runningEntries(dataDir, mapping)) ?? [], files.entries);
+  const mayLeaveSaves = isPromoted && !(await onlyDropsLinks(dataDir, mapping, files.entries));
+  const others = mayLeaveSaves && differingLinks((await runningEntries(dataDir, mapping)) ?? [], files.entries);
   if (others)
     return {
       message: `revision ${number} is a snapshot of ${snapshot.source}, in which ${others}. The fleet may not keep its own saves`,

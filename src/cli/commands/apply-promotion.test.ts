@@ -232,6 +232,33 @@ test("a new fleet is warned of the links, and passes them neither to its neighbo
   expect((await command("rollout", "undo", "live", "--force")).code).toBe(0);
 });
 
+/** Revision 2 adds a link to `target`. The fleet has applied revision 1 from two folders. */
+async function addLinkAfterMove(target: string) {
+  const tools = await setUp();
+  const { release, build, apply, record, at } = tools;
+  writeFileSync(at("motd"), "");
+  utimesSync(at("motd"), 0, 0);
+  await release("live", 1);
+  await record(1);
+  build("job", "live 1, built again");
+  await apply("live", 1, "job");
+  build("job", "live 2", at(target));
+  await apply("live", 2, "job");
+  await record(2);
+  const ways = { apply: () => apply("live", 1, "job"), undo: () => tools.command("rollout", "undo", "live") };
+  return { ...tools, ways };
+}
+
+test.for(["apply", "undo"] as const)("%s returns to a build from the fleet's earlier folder", async (way) => {
+  const { ways, runs } = await addLinkAfterMove("motd");
+  expect([(await ways[way]()).code, await runs()]).toEqual([0, "live 1"]);
+});
+
+test.for(["apply", "undo"] as const)("%s keeps the link to the saves after a move", async (way) => {
+  const { ways, saves } = await addLinkAfterMove("live/saves");
+  expect([await ways[way](), await saves()]).toEqual([says(1, /saves/), "@/live/saves"]);
+});
+
 test("a fleet that version 0.8.0 promoted can still be changed and restarted", async () => {
   const { release, build, apply, client, command, runs } = await setUp();
   await release("staging", 2, "../saves");

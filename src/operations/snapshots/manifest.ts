@@ -62,10 +62,8 @@ export async function failedSnapshotWarning(client: Client, fleet: Fleet, image:
 }
 
 /** A fleet's game as its manifest has it, and what the fleet runs until now. */
-export interface NextGame {
+export interface NextGame extends Pick<Promotion, "fleet" | "running" | "earlier"> {
   readonly game: Partial<Container>;
-  readonly fleet: Fleet | undefined;
-  readonly running: ImageCommand | undefined;
   /** The manifest starts no rollout. */
   readonly keepsServers?: boolean;
 }
