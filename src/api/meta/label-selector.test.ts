@@ -130,3 +130,10 @@ describe("parseLabelSelector", () => {
     expect(() => parseLabelSelector(text)).toThrow(message);
   });
 });
+
+it("reads null values, as from an empty YAML key, as no values", () => {
+  const withNull = (operator: string) =>
+    labelSelectorMatcher({ matchExpressions: [{ key: "mode", operator, values: null as never }] });
+  expect([{ mode: "duel" }, undefined].map(withNull("Exists"))).toEqual([true, false]);
+  expect(() => withNull("In")).toThrow(SelectorError);
+});

@@ -35,10 +35,10 @@ const isParsed = (selector: LabelSelector | readonly Requirement[]): selector is
 function requirementsOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): readonly Requirement[] {
   return [
     ...Object.entries(matchLabels).map(([key, value]) => requirement(key, "In", [value])),
-    ...matchExpressions.map(({ key, operator, values = [] }) => {
+    ...matchExpressions.map(({ key, operator, values }) => {
       const known = SET_OPERATORS.find((each) => each === operator);
       if (!known) throw new SelectorError(`${quoted(operator)} is not a valid label selector operator`);
-      return requirement(key, known, values);
+      return requirement(key, known, values ?? []);
     }),
   ];
 }
