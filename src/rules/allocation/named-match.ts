@@ -163,16 +163,17 @@ export function namesMatchByLabel(
  * no other server has, reaches it. A match ID means the current server.
  */
 export function avoidsReplaced(selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean {
-  const { gameServerState, matchLabels = {}, matchExpressions = [], lists = {} } = selector;
-  if (gameServerState !== "Allocated" || Object.values(lists).some(({ containsValue }) => containsValue)) return false;
+  const { gameServerState, matchLabels, matchExpressions, lists } = selector;
+  const hasPlayer = Object.values(lists ?? {}).some(({ containsValue }) => containsValue);
+  if (gameServerState !== "Allocated" || hasPlayer) return false;
   const required = [
-    ...Object.entries(matchLabels).map(([key, value]) => ({ key, values: [value] })),
-    ...matchExpressions.filter(({ operator }) => operator === "In"),
+    ...Object.entries(matchLabels ?? {}).map(([key, value]) => ({ key, values: [value] })),
+    ...(matchExpressions ?? []).filter(({ operator }) => operator === "In"),
   ];
   return !required.some(({ key, values = [] }) => {
-    if (!peers || key === MATCH_LABEL || !values.every((value) => mayBeName([key, value], spec))) return false;
+    if (!peers || key === MATCH_LABEL || wantsOnNewServer(spec, key)) return false;
     const servers = new Set(values).values().flatMap((value) => peers.withLabel(key, value));
-    return servers.drop(1).next().done;
+    return values.every((value) => mayBeName([key, value], spec)) && servers.drop(1).next().done;
   });
 }
 
@@ -182,15 +183,13 @@ const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServe
 const selectsReadyBy = (spec: GameServerAllocationSpec, key: string): boolean =>
   readySelectors(spec).some(({ matchLabels }) => own(matchLabels, key) !== undefined);
 
-/**
- * Tells a label such as a room from one such as a game mode. A request for a mode wants it on a new server too, so it selects or
- * sets it there. A request that takes no Ready server shows neither, and may have a mistyped room code.
- */
+/** A request for a game mode wants it on a new server too, so it selects or sets it there. */
+const wantsOnNewServer = (spec: GameServerAllocationSpec, key: string): boolean =>
+  selectsReadyBy(spec, key) || (readySelectors(spec).length > 0 && own(spec.metadata?.labels, key) !== undefined);
+
+/** Tells a label such as a room from a game mode. A request that takes no Ready server may have a mistyped room code. */
 const isCallersLabel = (key: string, spec: GameServerAllocationSpec): boolean =>
-  !key.startsWith(`${GROUP}/`) &&
-  readySelectors(spec).length > 0 &&
-  !selectsReadyBy(spec, key) &&
-  own(spec.metadata?.labels, key) === undefined;
+  !key.startsWith(`${GROUP}/`) && readySelectors(spec).length > 0 && !wantsOnNewServer(spec, key);
 
 /** Even the labels of the template are unique to such a server. */
 function isAloneInFleet({ metadata }: GameServer, peers: Peers): boolean {

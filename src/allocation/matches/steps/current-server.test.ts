@@ -144,6 +144,7 @@ test("a replaced server is reached by a label that only it has, but not by a gam
 });
 
 const code = { "agones.dev/sdk-room": "AB12" };
+const ALLOCATED = { gameServerState: "Allocated" as const };
 const room = { players: { minAvailable: 1 } };
 const oneOf = (key: string, ...values: string[]) => [{ key, operator: "In" as const, values }];
 
@@ -153,8 +154,8 @@ async function replaceRoom() {
   await allocate({ ...match, metadata: { labels: { ...code, open: "true", mode: "duel" } } });
   await allocate({ ...match, excludeServers: ["a"], metadata: { labels: { mode: "duel" } } });
   await world.settle();
-  return async (selector: object, fallback = {}, request = {}) => {
-    const selectors = [{ gameServerState: "Allocated" as const, ...selector }, fallback];
+  return async (selector: object, request = {}) => {
+    const selectors = [{ ...ALLOCATED, ...selector }, {}];
     return (await allocate({ selectors, excludeServers: ["b"], ...request })).gameServerName;
   };
 }
@@ -163,19 +164,25 @@ test.for([
   ["with a fallback", { matchLabels: code }],
   ["with free room", { matchLabels: code, lists: room }],
   ["in an expression", { matchExpressions: oneOf("agones.dev/sdk-room", "XY", "AB12") }],
-  ["that Ready servers must have too", { matchLabels: code, lists: room }, { matchLabels: code }],
-  ["that a new server would get", { matchLabels: code }, {}, { metadata: { labels: code } }],
-] as const)("a replaced server is reached by a room code %s", async ([, selector, fallback, request]) => {
-  expect(await (await replaceRoom())(selector, fallback, request)).toBe("a");
+  ["beside empty YAML keys", { matchLabels: code, matchExpressions: null, lists: null }],
+] as const)("a replaced server is reached by a room code %s", async ([, selector]) => {
+  expect(await (await replaceRoom())(selector)).toBe("a");
 });
 
 test.for([
   ["a flag", { matchLabels: { open: "true" } }],
   ["a flag in an expression", { matchExpressions: oneOf("open", "true") }],
   ["modes, of which no server has one", { matchExpressions: oneOf("mode", "duel", "ctf") }],
+  ["a label that a new server would get", { matchLabels: code }, { metadata: { labels: code } }],
+  [
+    "a label that Ready servers may have",
+    {},
+    { selectors: [{ ...ALLOCATED, matchLabels: code }, { matchLabels: code }, {}] },
+  ],
+  ["an empty YAML key", { matchLabels: null }],
   ["a label that the request changes", { matchLabels: code }, { metadata: { labels: { "agones.dev/sdk-room": "" } } }],
 ] as const)("a backfill by %s skips a replaced server", async ([, selector, request]) => {
-  expect(await (await replaceRoom())(selector, {}, request)).toBe("c");
+  expect(await (await replaceRoom())(selector, request)).toBe("c");
 });
 
 test("a backfill reaches a shared server while one of its rooms goes on", async () => {
