@@ -131,9 +131,13 @@ describe("parseLabelSelector", () => {
   });
 });
 
-it("reads null values, as from an empty YAML key, as no values", () => {
-  const withNull = (operator: string) =>
-    labelSelectorMatcher({ matchExpressions: [{ key: "mode", operator, values: null as never }] });
-  expect([{ mode: "duel" }, undefined].map(withNull("Exists"))).toEqual([true, false]);
-  expect(() => withNull("In")).toThrow(SelectorError);
+it("reads null, as from an empty YAML key, as an empty value", () => {
+  const matcher = (selector: object) => labelSelectorMatcher(selector);
+  const expression = (key: unknown, operator: unknown) =>
+    matcher({ matchExpressions: [{ key, operator, values: null }] });
+  expect(matcher({ matchLabels: null, matchExpressions: null })({})).toBe(true);
+  expect([{ mode: "duel" }, undefined].map(expression("mode", "Exists"))).toEqual([true, false]);
+  expect(() => expression("mode", "In")).toThrow(SelectorError);
+  expect(() => expression("mode", null)).toThrow(SelectorError);
+  expect(() => expression(null, "Exists")).toThrow(SelectorError);
 });

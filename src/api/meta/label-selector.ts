@@ -32,13 +32,14 @@ export function labelSelectorMatcher(
 const isParsed = (selector: LabelSelector | readonly Requirement[]): selector is readonly Requirement[] =>
   Array.isArray(selector);
 
-function requirementsOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): readonly Requirement[] {
+/** An empty YAML key gives null, which Kubernetes reads as an empty value. */
+function requirementsOf({ matchLabels, matchExpressions }: LabelSelector): readonly Requirement[] {
   return [
-    ...Object.entries(matchLabels).map(([key, value]) => requirement(key, "In", [value])),
-    ...matchExpressions.map(({ key, operator, values }) => {
+    ...Object.entries(matchLabels ?? {}).map(([key, value]) => requirement(key, "In", [value])),
+    ...(matchExpressions ?? []).map(({ key, operator, values }) => {
       const known = SET_OPERATORS.find((each) => each === operator);
-      if (!known) throw new SelectorError(`${quoted(operator)} is not a valid label selector operator`);
-      return requirement(key, known, values ?? []);
+      if (!known) throw new SelectorError(`${quoted(operator ?? "")} is not a valid label selector operator`);
+      return requirement(key ?? "", known, values ?? []);
     }),
   ];
 }

@@ -6,6 +6,7 @@ import type {
   GameServerAllocationSpec,
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
+import type { LabelSelectorRequirement } from "#api/meta/label-selector.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 import { isInMatch } from "../match/read.ts";
 import { own } from "./selectors.ts";
@@ -163,19 +164,26 @@ export function namesMatchByLabel(
  * no other server has, reaches it. A match ID means the current server.
  */
 export function avoidsReplaced(selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean {
-  const { gameServerState, matchLabels, matchExpressions, lists } = selector;
-  const hasPlayer = Object.values(lists ?? {}).some(({ containsValue }) => containsValue);
-  if (gameServerState !== "Allocated" || hasPlayer) return false;
-  const required = [
-    ...Object.entries(matchLabels ?? {}).map(([key, value]) => ({ key, values: [value] })),
-    ...(matchExpressions ?? []).filter(({ operator }) => operator === "In"),
-  ];
-  return !required.some(({ key, values = [] }) => {
-    if (!peers || key === MATCH_LABEL || wantsOnNewServer(spec, key)) return false;
+  const hasPlayer = Object.values(selector.lists ?? {}).some(({ containsValue }) => containsValue);
+  if (selector.gameServerState !== "Allocated" || hasPlayer) return false;
+  // For a world, `mayOpenWorld` requires a name.
+  if (spec.exclusiveKey) return own(selector.matchLabels, MATCH_LABEL) !== undefined;
+  // A backfill wants its label on a new server too, so it selects or sets it there.
+  const ofNewServer = readySelectors(spec).flatMap((ready) => [
+    ...requiredLabels(ready).map(({ key }) => key),
+    ...Object.keys(spec.metadata?.labels ?? {}),
+  ]);
+  return !requiredLabels(selector).some(({ key, values = [] }) => {
+    if (!peers || key === MATCH_LABEL || ofNewServer.includes(key)) return false;
     const servers = new Set(values).values().flatMap((value) => peers.withLabel(key, value));
     return values.every((value) => mayBeName([key, value], spec)) && servers.drop(1).next().done;
   });
 }
+
+const requiredLabels = ({ matchLabels, matchExpressions }: GameServerSelector): LabelSelectorRequirement[] => [
+  ...Object.entries(matchLabels ?? {}).map(([key, value]) => ({ key, operator: "In", values: [value] })),
+  ...(matchExpressions ?? []).filter(({ operator }) => operator === "In"),
+];
 
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>
   selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");
@@ -183,13 +191,15 @@ const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServe
 const selectsReadyBy = (spec: GameServerAllocationSpec, key: string): boolean =>
   readySelectors(spec).some(({ matchLabels }) => own(matchLabels, key) !== undefined);
 
-/** A request for a game mode wants it on a new server too, so it selects or sets it there. */
-const wantsOnNewServer = (spec: GameServerAllocationSpec, key: string): boolean =>
-  selectsReadyBy(spec, key) || (readySelectors(spec).length > 0 && own(spec.metadata?.labels, key) !== undefined);
-
-/** Tells a label such as a room from a game mode. A request that takes no Ready server may have a mistyped room code. */
+/**
+ * Tells a label such as a room from one such as a game mode. A request for a mode wants it on a new server too, so it selects or
+ * sets it there. A request that takes no Ready server shows neither, and may have a mistyped room code.
+ */
 const isCallersLabel = (key: string, spec: GameServerAllocationSpec): boolean =>
-  !key.startsWith(`${GROUP}/`) && readySelectors(spec).length > 0 && !wantsOnNewServer(spec, key);
+  !key.startsWith(`${GROUP}/`) &&
+  readySelectors(spec).length > 0 &&
+  !selectsReadyBy(spec, key) &&
+  own(spec.metadata?.labels, key) === undefined;
 
 /** Even the labels of the template are unique to such a server. */
 function isAloneInFleet({ metadata }: GameServer, peers: Peers): boolean {

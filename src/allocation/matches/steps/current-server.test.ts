@@ -147,6 +147,7 @@ const code = { "agones.dev/sdk-room": "AB12" };
 const ALLOCATED = { gameServerState: "Allocated" as const };
 const room = { players: { minAvailable: 1 } };
 const oneOf = (key: string, ...values: string[]) => [{ key, operator: "In" as const, values }];
+const codes = { matchExpressions: oneOf("agones.dev/sdk-room", "XY", "AB12") };
 
 /** The match has left `a`, which alone has the room code and the flag `open`. Its replacement is `b`, and `c` is Ready. */
 async function replaceRoom() {
@@ -163,10 +164,11 @@ async function replaceRoom() {
 test.for([
   ["with a fallback", { matchLabels: code }],
   ["with free room", { matchLabels: code, lists: room }],
-  ["in an expression", { matchExpressions: oneOf("agones.dev/sdk-room", "XY", "AB12") }],
+  ["in an expression", codes],
+  ["that a world's request sets", { matchLabels: code }, { exclusiveKey: "AB12", metadata: { labels: code } }],
   ["beside empty YAML keys", { matchLabels: code, matchExpressions: null, lists: null }],
-] as const)("a replaced server is reached by a room code %s", async ([, selector]) => {
-  expect(await (await replaceRoom())(selector)).toBe("a");
+] as const)("a replaced server is reached by a room code %s", async ([, selector, request]) => {
+  expect(await (await replaceRoom())(selector, request)).toBe("a");
 });
 
 test.for([
@@ -179,6 +181,7 @@ test.for([
     {},
     { selectors: [{ ...ALLOCATED, matchLabels: code }, { matchLabels: code }, {}] },
   ],
+  ["an expression for Ready servers too", {}, { selectors: [{ ...ALLOCATED, ...codes }, codes, {}] }],
   ["an empty YAML key", { matchLabels: null }],
   ["a label that the request changes", { matchLabels: code }, { metadata: { labels: { "agones.dev/sdk-room": "" } } }],
 ] as const)("a backfill by %s skips a replaced server", async ([, selector, request]) => {
