@@ -24,6 +24,8 @@ export interface TestResult {
 
 export type Result =
   | { readonly status: "complete"; readonly tests: readonly TestResult[]; readonly mutantCoverage: unknown }
+  /** Not one of Stryker's results. A test is flaky, or a mutant has damaged the worker. */
+  | { readonly status: "unreliable"; readonly reason: string }
   | { readonly status: "survived"; readonly nrOfTests: number }
   | {
       readonly status: "killed";

@@ -2,16 +2,19 @@
  * `npm run test:mutation [-- FILE[:FROM-TO]…] [--base REF] [--tests GLOB]…`: runs Stryker, and prints the surviving mutants and the
  * score. Without files, it mutates the decision and selection files that differ from REF (default: main), or whose tests do.
  *
+ * `npm run test:mutation -- --stateful [GROUP…]`: does the same for the statements and conditions of the classes in stateful.ts.
+ * With `--survivors`, either form repeats only the mutants that its last run did not detect.
+ *
  * `npm run test:mutation -- --planted [NAME…]`: checks that the simulation finds the bugs in planted-bugs.ts.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, globSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, globSync } from "node:fs";
 import { dirname, join, matchesGlob } from "node:path";
 import { parseArgs } from "node:util";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
+import { STATEFUL, type Subjects } from "./stateful.ts";
+import { reportIn, runStryker, type StrykerRun } from "./stryker.ts";
 
-/** Fetched by npx, so that other commands do not install it. */
-const STRYKER = "@stryker-mutator/core@10.1.1";
 const FOLDER = "build/mutation";
 
 const SUBJECTS = [
@@ -59,15 +62,43 @@ const { values, positionals } = parseArgs({
     base: { type: "string", default: "main" },
     tests: { type: "string", multiple: true, default: [] },
     planted: { type: "boolean" },
+    stateful: { type: "boolean" },
+    survivors: { type: "boolean", default: false },
   },
 });
-if (values.planted) {
-  const names = Object.keys(PLANTED_BUGS);
+
+/** The names on the command line, or else all of the table's. */
+function chosenFrom(table: object, what: string): readonly string[] {
+  const names = Object.keys(table);
   const unknown = positionals.find((name) => !names.includes(name));
-  if (unknown) refuse(`a planted bug must be one of ${names.join(", ")}, got ${JSON.stringify(unknown)}`);
-  const { findPlantedBugs } = await import("./planted-run.ts");
-  process.exit((await findPlantedBugs(positionals.length > 0 ? positionals : names)) ? 0 : 1);
+  if (unknown) refuse(`${what} must be one of ${names.join(", ")}, got ${JSON.stringify(unknown)}`);
+  return positionals.length > 0 ? positionals : names;
 }
+
+function run(options: Omit<StrykerRun, "survivorsOnly">): boolean {
+  const report = reportIn(options.folder);
+  if (values.survivors && !existsSync(report)) refuse(`--survivors needs an earlier run, but ${report} does not exist`);
+  return runStryker({ ...options, survivorsOnly: values.survivors });
+}
+
+function sweep(group: string): boolean {
+  const { sources, tests } = STATEFUL[group] as Subjects;
+  console.log(`== ${group}`);
+  return run({
+    folder: join(FOLDER, group),
+    mutate: globSync([...sources]).toSorted(),
+    tests: globSync([...tests, ...values.tests]).toSorted(),
+    expressions: false,
+  });
+}
+
+for (const glob of values.tests) if (globSync(glob).length === 0) refuse(`--tests ${glob} matches no file`);
+if (values.planted) {
+  const { findPlantedBugs } = await import("./planted-run.ts");
+  process.exit((await findPlantedBugs(chosenFrom(PLANTED_BUGS, "a planted bug"))) ? 0 : 1);
+}
+if (values.stateful) process.exit(chosenFrom(STATEFUL, "a group").map(sweep).every(Boolean) ? 0 : 1);
+
 const named = positionals.filter((file) => !file.endsWith(".test.ts"));
 const mutate = positionals.length > 0 ? named : changedSubjects(values.base);
 if (mutate.length === 0) {
@@ -77,37 +108,10 @@ if (mutate.length === 0) {
 }
 const files = mutate.map((file) => file.replace(/:\d+-\d+$/, ""));
 for (const file of files) if (!existsSync(file)) refuse(`cannot mutate ${file}: no such file`);
-for (const glob of values.tests) if (globSync(glob).length === 0) refuse(`--tests ${glob} matches no file`);
 
 const modules = files.map((file) => `${dirname(file).split("/").slice(0, 2).join("/")}/`);
 const quick = globSync(QUICK_TESTS).filter((test) => modules.some((module) => test.startsWith(module)));
 const tests = [...new Set([...quick, ...globSync(values.tests)])].toSorted();
 if (tests.length === 0) refuse(`${modules.join(", ")} has no quick tests; name some with --tests`);
 
-const config = {
-  mutate,
-  testRunner: "warm-vitest",
-  plugins: [join(import.meta.dirname, "stryker-plugin.ts")],
-  // Message strings decide nothing, and the type checker requires each `?.`.
-  mutator: { excludedMutations: ["StringLiteral", "OptionalChaining"] },
-  ignoreStatic: true,
-  concurrency: 1,
-  timeoutMS: 10_000,
-  ignorePatterns: ["/*", "!/package.json", "!/src", "!/tests", "!/tools"],
-  tempDirName: join(FOLDER, "sandbox"),
-  cleanTempDir: "always",
-  // Stryker would read tsconfig.json with TypeScript's JavaScript API, which version 7 does not have.
-  tsconfigFile: "none",
-  disableTypeChecks: false,
-  reporters: ["clear-text", "progress", "html", "json"],
-  clearTextReporter: { reportTests: false, logTests: false },
-  htmlReporter: { fileName: join(FOLDER, "report.html") },
-  jsonReporter: { fileName: join(FOLDER, "report.json") },
-};
-mkdirSync(FOLDER, { recursive: true });
-writeFileSync(join(FOLDER, "stryker.json"), JSON.stringify(config));
-const { status } = spawnSync("npx", ["--yes", `--package=${STRYKER}`, "stryker", "run", join(FOLDER, "stryker.json")], {
-  stdio: "inherit",
-  env: { ...process.env, STADION_MUTATION_TESTS: JSON.stringify(tests) },
-});
-process.exitCode = status ?? 1;
+process.exitCode = run({ folder: FOLDER, mutate, tests, expressions: true }) ? 0 : 1;

@@ -32,7 +32,7 @@ class WarmVitestRunner {
       include: ["tests/mutation/worker.ts"],
       setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
       tags: [{ name: "slow", skip: true }, { name: "linux" }, { name: "full" }],
-      // Stryker applies its own time limit.
+      // The worker and Stryker apply their own time limits.
       testTimeout: 0,
       expect: { poll: { timeout: 15_000 } },
       bail: 1,
@@ -53,8 +53,11 @@ class WarmVitestRunner {
     return this.#ask({});
   }
 
-  mutantRun({ activeMutant: { id }, testFilter = [], hitLimit }: MutantRunOptions): Promise<Result> {
-    return this.#ask({ mutant: { id, tests: testFilter, hitLimit } });
+  /** After an error, Stryker tries the mutant again in a new process. */
+  async mutantRun({ activeMutant: { id }, testFilter = [], hitLimit }: MutantRunOptions): Promise<Result> {
+    const result = await this.#ask({ mutant: { id, tests: testFilter, hitLimit } });
+    if (result.status === "unreliable") throw new Error(result.reason);
+    return result;
   }
 
   #ask(request: Request): Promise<Result> {

@@ -2,6 +2,7 @@
 import { on } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { clearTimeout, setTimeout } from "node:timers";
 import { pathToFileURL } from "node:url";
 import { BroadcastChannel } from "node:worker_threads";
 import fc from "fast-check";
@@ -16,11 +17,23 @@ interface Switches {
   hitLimit?: number;
   mutantCoverage?: unknown;
 }
+
+type Step = () => unknown;
+
 const switches: Switches = {};
 Object.assign(globalThis, { __stryker__: switches });
 
 /** In Stryker's sandbox. A file, because the worker is replaced after a mutant that hangs. */
 const DURATIONS_FILE = "test-durations.json";
+
+/** Copied before a test can replace them with fake ones. */
+const realTime = { setTimeout, clearTimeout, now: performance.now.bind(performance) };
+
+/** A mutant that makes a test wait for ever is detected. The limit leaves room for a busy machine. */
+const timeLimitFor = (usualMs: number): number => 4_000 + 8 * usualMs;
+
+/** How many mutants each test has detected. */
+const detections = new Map<string, number>();
 
 // The smallest counterexample is of no interest here.
 fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
@@ -42,23 +55,33 @@ for (const file of JSON.parse(process.env.STADION_MUTATION_TESTS ?? "[]") as str
 function testsIn(task: RunnerTask): readonly RunnerTestCase[] {
   if (task.mode !== "run") return [];
   if (task.type === "test") return [task];
-  if (Object.values(TestRunner.getSuiteHooks(task)).some((hooks) => hooks.length > 0))
-    throw new Error(`${task.fullTestName}: hooks such as beforeEach are not supported; use onTestFinished`);
+  const { beforeAll, afterAll, aroundAll, aroundEach } = TestRunner.getSuiteHooks(task);
+  if ([beforeAll, afterAll, aroundAll, aroundEach].some((hooks) => hooks.length > 0))
+    throw new Error(`${task.fullTestName}: the only supported hooks are beforeEach and afterEach`);
   return task.tasks.flatMap(testsIn);
 }
 
+/** The hooks of the suites around a task, from the outermost. */
+function hooksOf({ suite }: RunnerTask, kind: "beforeEach" | "afterEach"): Step[] {
+  return suite ? [...hooksOf(suite, kind), ...(TestRunner.getSuiteHooks(suite)[kind] as Step[])] : [];
+}
+
 /** Runs a test's function as part of the current test. Returns the message of its failure, if any. */
-async function failureOf(collected: RunnerTestCase): Promise<string | undefined> {
-  const current = TestRunner.getCurrentTest() as { onFinished?: (() => unknown)[] };
+async function failureOf(collected: RunnerTestCase, limitMs = 120_000): Promise<string | undefined> {
+  const current = TestRunner.getCurrentTest() as { onFinished?: Step[] };
   let failure: string | undefined;
-  const attempt = async (step: () => unknown): Promise<void> => {
+  const attempt = async (step: Step): Promise<void> => {
+    const late = Promise.withResolvers<never>();
+    const timer = realTime.setTimeout(() => late.reject(new Error(`no result after ${limitMs} ms`)), limitMs);
     try {
-      await step();
+      await Promise.race([step(), late.promise]);
     } catch (error) {
       failure ??= String(error).slice(0, 500);
     }
+    realTime.clearTimeout(timer);
   };
-  await attempt(TestRunner.getTestFn(collected));
+  for (const step of [...hooksOf(collected, "beforeEach"), TestRunner.getTestFn(collected)]) await attempt(step);
+  for (const step of hooksOf(collected, "afterEach").reverse()) await attempt(step);
   for (const cleanUp of current.onFinished?.splice(0).reverse() ?? []) await attempt(cleanUp);
   return failure;
 }
@@ -68,10 +91,10 @@ async function runAll(tests: readonly RunnerTestCase[]): Promise<Result> {
   const results: TestResult[] = [];
   for (const [index, each] of tests.entries()) {
     const id = `${index}`;
-    const start = performance.now();
+    const start = realTime.now();
     switches.currentTestId = id;
     const failureMessage = await failureOf(each);
-    const timeSpentMs = performance.now() - start;
+    const timeSpentMs = realTime.now() - start;
     results.push({ id, name: each.fullTestName, status: failureMessage ? 1 : 0, timeSpentMs, failureMessage });
   }
   switches.currentTestId = undefined;
@@ -79,14 +102,23 @@ async function runAll(tests: readonly RunnerTestCase[]): Promise<Result> {
   return { status: "complete", tests: results, mutantCoverage: switches.mutantCoverage };
 }
 
-/** Runs the quickest tests first, and stops at the first failure. */
+/** Runs quick and successful tests first, and stops at the first failure. That test must then pass without the mutant. */
 async function runMutant(tests: readonly RunnerTestCase[], mutant: Required<Request>["mutant"]): Promise<Result> {
   Object.assign(switches, { activeMutant: mutant.id, hitCount: 0, hitLimit: mutant.hitLimit });
   const durations: Record<string, number> = JSON.parse(readFileSync(DURATIONS_FILE, "utf8"));
-  const ids = mutant.tests.toSorted((a, b) => (durations[a] ?? 0) - (durations[b] ?? 0));
+  const cost = (id: string): number => (durations[id] ?? 0) / (1 + 5 * (detections.get(id) ?? 0));
+  const ids = mutant.tests.toSorted((a, b) => cost(a) - cost(b));
   for (const [index, id] of ids.entries()) {
-    const failureMessage = await failureOf(tests[Number(id)] as RunnerTestCase);
-    if (failureMessage) return { status: "killed", nrOfTests: index + 1, killedBy: [id], failureMessage };
+    const collected = tests[Number(id)] as RunnerTestCase;
+    const failure = (): Promise<string | undefined> => failureOf(collected, timeLimitFor(durations[id] ?? 0));
+    const failureMessage = await failure();
+    if (!failureMessage) continue;
+    Object.assign(switches, { activeMutant: undefined, hitLimit: undefined });
+    const control = await failure();
+    if (control)
+      return { status: "unreliable", reason: `${collected.fullTestName} fails without a mutant: ${control}` };
+    detections.set(id, 1 + (detections.get(id) ?? 0));
+    return { status: "killed", nrOfTests: index + 1, killedBy: [id], failureMessage };
   }
   return { status: "survived", nrOfTests: ids.length };
 }

@@ -1,0 +1,96 @@
+/** The classes that hold state, in groups that share their nearby tests. Mistakes in the earlier groups do more harm. */
+
+export interface Subjects {
+  readonly sources: readonly string[];
+  readonly tests: readonly string[];
+}
+
+const inside = (module: string, sources: readonly string[], tests: readonly string[]): Subjects => ({
+  sources: sources.map((glob) => `src/${module}/${glob}.ts`),
+  tests: tests.map((glob) => `src/${module}/${glob}.test.ts`),
+});
+
+export const STATEFUL: Readonly<Record<string, Subjects>> = {
+  "allocation-writes": inside(
+    "allocation",
+    [
+      "write/{abandoned-servers,batch,committer,dispatcher,ticket-queue,waiting-tickets}",
+      "select/{allocation-cache,selector-watches,world-hosts}",
+    ],
+    ["engine", "write/*", "keys/*", "select/!(select.prop)"],
+  ),
+  "sdk-writes": inside(
+    "sdkserver",
+    ["writes/{change-journal,change-writer,pending-changes,read-first,unheard-allocations,write-queue}", "lost-writes"],
+    ["writes/*", "counts/{counters,lists}", "{game-server-session,lost-writes,order,stalled-watch}", "seats/seats"],
+  ),
+  sets: inside(
+    "controllers",
+    ["gameserverset/{controller,server-requests,making-room,pass-pacer}", "own-writes"],
+    ["gameserverset/*", "own-writes"],
+  ),
+  "allocation-keys": inside(
+    "allocation",
+    ["engine", "keys/{cluster-pin,idempotency-key,one-place,world-key}"],
+    ["engine", "keys/*", "write/*", "route/{cluster-pin,follow-key,pin-overload}", "select/{join-world,seats}"],
+  ),
+  "sdk-sessions": inside(
+    "sdkserver",
+    [
+      "{game-server-reader,game-server-session,health-check,newest-game-server,reserve-timer}",
+      "seats/{departures,list-appender,seat-timers}",
+    ],
+    ["!(shared-server)", "seats/*", "writes/{allocation-race,drain-writes,first-read,match-start}", "runs/launch"],
+  ),
+  gameservers: inside(
+    "controllers",
+    ["gameserver/{reconciler,refused-pods}", "ports/{port-allocator,port-pool}", "allocation/claim-controller"],
+    ["gameserver/!(decide*)", "ports/*", "allocation/*"],
+  ),
+  "sdk-runs": inside(
+    "sdkserver",
+    ["runs/{game-runs,initial-values,late-values,run-view}"],
+    ["runs/*", "later-run", "writes/{loaded,match-start}"],
+  ),
+  matches: inside(
+    "allocation",
+    ["matches/local/{ends,fresh-reads,joins,match-index,matches}", "matches/steps/{current-server,match-servers}"],
+    ["matches/local/*", "matches/steps/*"],
+  ),
+  drains: inside(
+    "controllers",
+    ["drain/{consolidator,leaving-nodes,room}", "lifetime/{reuse-controller,reuse-history}", "endings/record-keeper"],
+    ["drain/*", "lifetime/*", "endings/*", "{reuse,reusing-fleet}"],
+  ),
+  fleets: inside(
+    "controllers",
+    ["fleet/{controller,set-requests,rollout-observer,canary-counter,match-ends,match-tally,*-tracker}"],
+    ["fleet/!(decide*|releases.prop)"],
+  ),
+  "start-failures": inside(
+    "controllers",
+    ["gameserverset/{back-off,bad-nodes,failure-streaks,short-lives,start-failures}"],
+    ["gameserverset/*"],
+  ),
+  autoscalers: inside(
+    "controllers",
+    ["fleetautoscaler/{controller,fleet-activity,fleet-capacities,policy-state,waiting-demand}"],
+    ["fleetautoscaler/!(decide*|wasm*|bad-days)"],
+  ),
+  admission: inside("allocation", ["admit/{admission,lane,restore-pause,returning-callers}"], ["admit/*", "engine"]),
+  "sdk-nodes": inside(
+    "sdkserver",
+    [
+      "{shared-server,idle-removal,game-streams}",
+      "node/{connection-router,node-games}",
+      "sidecar/{sidecar,sidecar-end}",
+    ],
+    ["{shared-server,game-streams,watchers}", "node/*", "sidecar/*"],
+  ),
+  processor: inside("allocation", ["processor/processor-{client,server,stream}"], ["processor/*"]),
+  routes: inside(
+    "allocation",
+    ["route/{cluster-monitor,endpoint-health,multi-cluster-request}"],
+    ["route/!(decide*|forwarded-request.prop)"],
+  ),
+};
