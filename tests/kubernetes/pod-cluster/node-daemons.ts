@@ -8,6 +8,12 @@ export const CNI_FOLDER = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"].f
 
 const CLUSTER_CIDR = "10.244.0.0/16";
 
+const GATES = process.env.STADION_KUBERNETES_FEATURE_GATES;
+if (GATES && !/^\w+=(true|false)(,\w+=(true|false))*$/.test(GATES))
+  throw new Error(`STADION_KUBERNETES_FEATURE_GATES must be a list such as A=true,B=false, not "${GATES}"`);
+/** For each of Kubernetes' programs. */
+export const FEATURE_GATE_FLAGS: readonly string[] = GATES ? [`--feature-gates=${GATES}`] : [];
+
 export function startContainerd(machine: Machine): void {
   const ipam = { type: "host-local", ranges: [[{ subnet: machine.podCidr }]], routes: [{ dst: "0.0.0.0/0" }] };
   const plugins = [
@@ -67,6 +73,7 @@ export function startKubelet(machine: Machine, sandbox: Sandbox): void {
     `--kubeconfig=${sandbox.path("kubeconfig")}`,
     `--hostname-override=${machine.nodeName}`,
     `--node-ip=${machine.address}`,
+    ...FEATURE_GATE_FLAGS,
   ]);
 }
 
@@ -79,5 +86,6 @@ export function startKubeProxy(machine: Machine, sandbox: Sandbox): void {
     "--conntrack-max-per-core=0",
     "--conntrack-tcp-timeout-established=0",
     "--conntrack-tcp-timeout-close-wait=0",
+    ...FEATURE_GATE_FLAGS,
   ]);
 }

@@ -9,7 +9,14 @@ import { apiServerFlags, etcdFlags, writeSecrets } from "../rig/control-plane.ts
 import { kubeconfigText } from "../rig/kubeconfig.ts";
 import { retry, run } from "./commands.ts";
 import type { Machine } from "./machine.ts";
-import { CNI_FOLDER, PAUSE_IMAGE, startContainerd, startKubelet, startKubeProxy } from "./node-daemons.ts";
+import {
+  CNI_FOLDER,
+  FEATURE_GATE_FLAGS,
+  PAUSE_IMAGE,
+  startContainerd,
+  startKubelet,
+  startKubeProxy,
+} from "./node-daemons.ts";
 import { NODE_NAME, type Sandbox } from "./sandbox.ts";
 import { MAX_WORKERS, Worker, workersOf } from "./worker.ts";
 
@@ -51,6 +58,7 @@ export async function startCluster(sandbox: Sandbox): Promise<void> {
     "--secure-port=0",
     "--kube-api-qps=200",
     "--kube-api-burst=400",
+    ...FEATURE_GATE_FLAGS,
   ];
   sandbox.startDaemon("kube-controller-manager", [...common, "--root-ca-file=pki/ca.crt"]);
   sandbox.startDaemon("kube-scheduler", common);
@@ -138,6 +146,7 @@ async function startApiServer(sandbox: Sandbox): Promise<void> {
     "--kubelet-preferred-address-types=InternalIP",
     "--kubelet-client-certificate=pki/server.crt",
     "--kubelet-client-key=pki/server.key",
+    ...FEATURE_GATE_FLAGS,
   ]);
 }
 
