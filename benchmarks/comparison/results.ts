@@ -5,14 +5,18 @@ import { randomDay } from "../bad-days/random-days.ts";
 import { SavedScores } from "../bad-days/saved-scores.ts";
 import type { Figure } from "../figure.ts";
 
-/** The lower value is the better one. */
-export interface Comparison {
-  readonly title: string;
+interface Result {
   readonly unit: string;
   readonly stadion: number;
   readonly agones: number;
   /** The difference could be chance. */
   readonly isAboutTheSame?: boolean;
+  readonly isHigherBetter?: boolean;
+}
+
+export interface Comparison extends Result {
+  readonly title: string;
+  readonly conditions: string;
 }
 
 const BENCHMARKS = join(import.meta.dirname, "..");
@@ -21,7 +25,7 @@ const RANDOM_DAYS = Array.from({ length: 20 }, (_, index) => randomDay(2701 + in
 /** The ratio by which the same measurement can differ between runs on one machine. */
 const DRIFT = 1.5;
 
-export const exceedsDrift = ({ unit, stadion, agones }: Comparison): boolean =>
+export const exceedsDrift = ({ unit, stadion, agones }: Result): boolean =>
   unit !== "ms" || Math.max(stadion, agones) > DRIFT * Math.min(stadion, agones);
 
 /** Whether the mean of paired differences is within two standard errors of zero. */
@@ -33,35 +37,61 @@ export function couldBeChance(differences: readonly number[]): boolean {
 
 const sum = (values: readonly number[]): number => values.reduce((total, each) => total + each, 0);
 
-/** Leaves out the times that do not clearly differ. */
-export const savedComparisons = (): readonly Comparison[] => allComparisons().filter(exceedsDrift);
+const JOINS = "256 callers at once, 40 shared servers, no retry";
+const NEW_POD = "Each match gets a new Pod";
+const SIXTY_GAMES = "60 games on one node";
 
-const allComparisons = (): readonly Comparison[] => [
-  lostMatches(),
-  savedFigure("Refused, of 1,500 joins to shared servers", "pod-burst", "pod-increments-refused"),
-  savedFigure("Time for each successful join", "pod-burst", "pod-increment"),
-  savedFigure("API server: CPU time for a match, real Pods", "pod-burst", "pod-match-api-server-cpu"),
-  savedFigure("Time for one allocation", "pod-burst", "pod-allocation-alone"),
-  savedFigure("Time for each allocation in a burst", "pod-burst", "pod-allocation-burst"),
-  savedFigure("CPU time to replace a server", "reuse", "replaced-match-cpu"),
-  savedFigure("Sidecar: CPU time to start", "sdk-cost", "sidecar-start-cpu-60"),
-  savedFigure("Sidecar: CPU time for a minute of a match", "sdk-cost", "sidecar-match-cpu-60"),
-  savedFigure("Sidecar: memory", "sdk-cost", "sidecar-memory-60"),
-  savedFigure("Optional node SDK server: memory per game", "sdk-cost", "node-localhost-memory-60"),
+export const savedComparisons = (): readonly Comparison[] => [
+  { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures, on 0.8.0`, ...lostMatches() },
+  { title: "Time for one allocation", conditions: "One caller", ...saved("pod-burst", "pod-allocation-alone") },
+  {
+    title: "Allocations a second",
+    conditions: "A burst of 40",
+    ...perSecond(saved("pod-burst", "pod-allocation-burst")),
+  },
+  { title: "Joins served a second", conditions: JOINS, ...perSecond(saved("pod-burst", "pod-increment")) },
+  { title: "Joins refused, of 1,500", conditions: JOINS, ...saved("pod-burst", "pod-increments-refused") },
+  { title: "Whole cluster: CPU time for a match", conditions: NEW_POD, ...saved("reuse", "replaced-match-cpu") },
+  { title: "API server: CPU time for a match", conditions: NEW_POD, ...saved("pod-burst", "pod-match-api-server-cpu") },
+  {
+    title: "Whole cluster: CPU time for a match",
+    conditions: "The game keeps its process, and calls Ready() again",
+    ...saved("reuse", "ready-again-match-cpu"),
+  },
+  { title: "Sidecar: CPU time to start", conditions: SIXTY_GAMES, ...saved("sdk-cost", "sidecar-start-cpu-60") },
+  {
+    title: "Sidecar: CPU time for a minute of a match",
+    conditions: SIXTY_GAMES,
+    ...saved("sdk-cost", "sidecar-match-cpu-60"),
+  },
+  { title: "Sidecar: memory", conditions: SIXTY_GAMES, ...saved("sdk-cost", "sidecar-memory-60") },
+  {
+    title: "Optional node SDK server: memory per game",
+    conditions: `${SIXTY_GAMES}, against Agones' sidecar`,
+    ...saved("sdk-cost", "node-localhost-memory-60"),
+  },
 ];
 
-function lostMatches(): Comparison {
+/** Turns a run's duration for each operation into a rate. With concurrent callers, that duration is not a latency. */
+export const perSecond = (duration: Result): Result => ({
+  ...duration,
+  unit: "a second",
+  stadion: Math.round(1000 / duration.stadion),
+  agones: Math.round(1000 / duration.agones),
+  isHigherBetter: true,
+});
+
+function lostMatches(): Result {
   const lostOn = (system: string): number[] => {
-    const saved = new SavedScores(join(BENCHMARKS, "bad-days", `${system}.json`));
+    const scores = new SavedScores(join(BENCHMARKS, "bad-days", `${system}.json`));
     return RANDOM_DAYS.map((day) => {
-      const score = saved.of(day);
+      const score = scores.of(day);
       if (!score) throw new Error(`benchmarks/bad-days/${system}.json has no current result for ${day.name}`);
       return score.asked - score.played;
     });
   };
   const [stadion, agones] = [lostOn("stadion"), lostOn("agones")];
   return {
-    title: `Matches lost on ${RANDOM_DAYS.length} random bad days`,
     unit: "matches",
     stadion: sum(stadion),
     agones: sum(agones),
@@ -70,16 +100,16 @@ function lostMatches(): Comparison {
 }
 
 /** Agones has the better of its default and its tuned result. */
-function savedFigure(title: string, benchmark: string, name: string): Comparison {
+function saved(benchmark: string, name: string): Result {
   const file = `results/${benchmark}.jsonl`;
   const lines = readFileSync(join(BENCHMARKS, file), "utf8").trim().split("\n");
   const figures = lines.map((line): Figure => JSON.parse(line));
   const [figure, tuned] = [name, `${name}-tuned`].map((wanted) => figures.find((each) => each.name === wanted));
   if (!figure?.against) throw new Error(`benchmarks/${file} has no figure ${name} with a baseline`);
-  return {
-    title,
+  const result = {
     unit: figure.unit,
     stadion: figure.value,
     agones: Math.min(figure.against, (tuned ?? figure).against),
   };
+  return { ...result, isAboutTheSame: !exceedsDrift(result) };
 }
