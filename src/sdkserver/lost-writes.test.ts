@@ -268,6 +268,16 @@ test("the game's next call builds on the correction before the watch has shown i
   expect(state()).toBe("Shutdown");
 });
 
+test("a correction is sent once, although the watch does not show it", async () => {
+  const { api, clock, restore, snapshot } = await matchAfterSnapshot();
+  api.live = false;
+  api.patches.length = 0;
+  restore(snapshot);
+  api.relist();
+  await clock.advance(60_000);
+  expect(api.patches).toHaveLength(1);
+});
+
 test("a watch that lags behind the game's own write is no restore", async () => {
   const { api, call, kill, clock } = await played([[ready], []]);
   api.live = false;

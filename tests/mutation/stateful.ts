@@ -22,7 +22,10 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   "sdk-writes": inside(
     "sdkserver",
     ["writes/{change-journal,change-writer,pending-changes,read-first,unheard-allocations,write-queue}", "lost-writes"],
-    ["writes/*", "counts/{counters,lists}", "{game-server-session,lost-writes,order,stalled-watch}", "seats/seats"],
+    [
+      ...["writes/*", "counts/{counters,lists}", "{game-server-session,lost-writes,order,stalled-watch}"],
+      ...["seats/{late-and-returning,seats}", "runs/game-runs", "node/forwarder-protocol"],
+    ],
   ),
   sets: inside(
     "controllers",

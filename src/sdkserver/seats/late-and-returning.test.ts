@@ -41,6 +41,17 @@ describe("a returning player", () => {
     expect([sdk.state, seats()]).toEqual(["RequestReady", []]);
   });
 
+  test("keeps a seat granted while the write of the earlier arrival is in doubt", async () => {
+    const { api, clock, allocate, hold, append, remove, seats } = await openLobby();
+    allocate({});
+    api.faults.push("unreachable");
+    await append("a");
+    await remove("a");
+    hold(["a"]);
+    await clock.advance(29_000);
+    expect(seats()).toEqual(["a?"]);
+  });
+
   test("who is still listed is admitted once more, and is not in the record that 0.3.0 expires", async () => {
     const { stored, hold, append } = await playing();
     hold(["a"]);

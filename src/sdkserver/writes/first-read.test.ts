@@ -108,6 +108,13 @@ describe("an idle game", () => {
     expect(await game.values()).toBe("1 of 100, [ana,hard] of 4");
   });
 
+  test("can reset its values as soon as it has ended the match", async () => {
+    const game = await readyGame();
+    await game.outage(() => game.runs.session.readCounts(signal), join("ana"));
+    await game.until(game.runs.session.ready().then(() => game.reset()));
+    expect(await game.values()).toBe("0 of 100, [] of 4");
+  });
+
   test("can overwrite the allocation's values a moment later", async () => {
     const game = await readyGame();
     await game.outage(() => game.reset(), join("ana"));

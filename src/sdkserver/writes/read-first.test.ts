@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { ReusingServer } from "../testing/runs-fixture.ts";
 
-const OPEN = "agones.dev/sdk-open";
+const [OPEN, MAP] = ["agones.dev/sdk-open", "agones.dev/sdk-map"];
 const LOCK = {
   metadata: { labels: { [OPEN]: "false" } },
   counters: { score: { action: "Increment", amount: 1n } },
@@ -34,6 +34,51 @@ test("an unlock that comes before the watch is stored, after every allocation", 
     await server.until(unlock());
     expect(await result()).toBe("true");
   }
+});
+
+type Lobby = Awaited<ReturnType<typeof lobby>>;
+
+test.each<[string, (rig: Lobby) => Promise<unknown>]>([
+  [
+    "the same value is still pending",
+    async ({ server, session, unlock }) => {
+      await server.until(session.setLabel("open", "full"));
+      await server.until(unlock());
+    },
+  ],
+  [
+    "the watch has not yet shown that the server is Ready",
+    async ({ server, session }) => {
+      await server.until(session.reserve(0n));
+      await server.ready();
+    },
+  ],
+  [
+    "an Allocate() is pending",
+    async ({ server, session }) => {
+      await server.until(session.setLabel("map", "docks"));
+      await server.until(session.allocate());
+    },
+  ],
+])("an unlock that comes before the watch is stored if %s", async (_, prepare) => {
+  const rig = await lobby();
+  await prepare(rig);
+  rig.server.allocate(LOCK);
+  await rig.server.until(rig.unlock());
+  expect(await rig.result()).toBe("true");
+});
+
+test("an unlock waits for its own read, although an earlier read responds late", async () => {
+  const { server, api, session, unlock, result } = await lobby();
+  await server.until(session.setLabel("map", "docks"));
+  api.faults.push("held", "held");
+  await server.until(session.setLabel("map", "docks"));
+  server.allocate(LOCK);
+  const unlocked = unlock();
+  await server.pass(0);
+  api.arrive();
+  await server.until(unlocked);
+  expect(await result()).toBe("true");
 });
 
 test("calls that do not wait for the unlock keep their order", async () => {
@@ -72,13 +117,19 @@ test("Ready() after the unlock ends the match only once the watch has delivered 
   }
 });
 
-test("a repeated label that the allocation has not set leaves its values protected", async () => {
-  const { server, session, unlock, result } = await lobby();
-  server.allocate({ metadata: { labels: { "agones.dev/sdk-map": "docks" } } });
+test.each([
+  ["the allocation has not set", "true", {}, {}],
+  ["the allocation has set to the same value", "true", { [OPEN]: "true" }, {}],
+  ["another client has changed", "false", {}, {}],
+  ["shares its key with an annotation", "false", {}, { [OPEN]: "false" }],
+])("a repeated label that %s leaves the allocation's values protected", async (_, open, labels, annotations) => {
+  const { server, api, session, unlock, result } = await lobby();
+  api.write({ metadata: { labels: { [OPEN]: open } } });
+  server.allocate({ metadata: { labels: { ...labels, [MAP]: "docks" }, annotations } });
   await server.until(unlock());
   await server.until(session.setLabel("map", "lobby"));
   await result();
-  expect(server.stored.metadata.labels?.["agones.dev/sdk-map"]).toBe("docks");
+  expect(server.stored.metadata.labels?.[MAP]).toBe("docks");
 });
 
 test.each([undefined, "held", "unreachable"] as const)(
@@ -97,7 +148,11 @@ test.each([undefined, "held", "unreachable"] as const)(
 test("a repeated label costs three reads for each allocation, and a changed one none", async () => {
   const { server, api, session, unlock, result } = await lobby();
   for (const requests of [3, 6]) {
-    for (let tick = 0; tick < 10; tick++) await server.until(unlock());
+    for (let tick = 0; tick < 10; tick++) {
+      await server.until(unlock());
+      api.write({ metadata: { generation: tick } });
+      api.show();
+    }
     server.allocate();
     await result();
     expect(api.patches).toHaveLength(requests);

@@ -245,6 +245,21 @@ describe("an idle game that repeats its unlock keeps an allocation's count and s
     expect((await result()).players).toEqual(holdSeconds ? [] : ["ana", "ben"]);
   });
 
+  test("once, if it arrives during two unlocks", async () => {
+    const { server, api, clock, game, until, result } = await lobby();
+    await until(game.count({ count: 7n }));
+    await result();
+    api.faults.push(undefined, "held");
+    const calls = Promise.all([game.unlock(), game.unlock()]).then(game.reset);
+    await new Promise(setImmediate);
+    server.allocate(PARTY);
+    api.show();
+    await clock.advance(0);
+    api.arrive();
+    await until(calls);
+    expect(await result()).toMatchObject(KEPT);
+  });
+
   test("in each match, and leaves nothing for the next", async () => {
     const { server, game, until, result } = await lobby();
     for (let match = 0; match < 3; match++) {

@@ -134,6 +134,20 @@ test("a wait for the changes so far outlasts an earlier write, and the delay cou
   expect(await settledAt).toBe(2200);
 });
 
+test("a wait for the changes so far takes no time if all are written", async () => {
+  const { clock, writer } = open();
+  const [settledAt] = await Promise.all([writer.whenSettled(1000).then(() => clock.monotonic()), clock.advance(1000)]);
+  expect(settledAt).toBe(0);
+});
+
+test("a count that waits for its write replaces that of another client, which is no allocation", async () => {
+  const { clock, api, writer, kills } = open();
+  void writer.submit({ ...add(0n), count: 5n, from: 0n });
+  api.write(withKills(100n));
+  await clock.advance(1000);
+  expect(kills()).toBe(5n);
+});
+
 test("a call is refused once another client has used up the space that an earlier call saw", async () => {
   const { clock, api, writer } = open();
   const annotate = (key: string) => writer.submit({ type: "annotation", key, value: "x".repeat(20_000) });

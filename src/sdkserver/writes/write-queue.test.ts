@@ -146,8 +146,8 @@ describe("closing", () => {
   });
 });
 
-test("nothing restarts a queue that was abandoned", async () => {
-  const { clock, queue, starts } = open(["stale"]);
+test.each(["stale", "done"] as const)("nothing restarts a queue that was abandoned (%s)", async (outcome) => {
+  const { clock, queue, starts } = open([outcome]);
   queue.request();
   await clock.advance(0);
   queue.abandon();
