@@ -1,5 +1,6 @@
 /** One run of Stryker, with the test runner in `stryker-plugin.ts`. */
 import { spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -21,15 +22,19 @@ export interface StrykerRun {
   readonly mutate: readonly string[];
   readonly tests: readonly string[];
   readonly expressions: boolean;
-  /** Trusts the folder's last report for the mutants that were detected. */
+  /** Continues the folder's last report: tries only its survivors, and only the test files that have changed since. */
   readonly survivorsOnly: boolean;
 }
 
 interface Report {
   readonly files: Record<string, { mutants: readonly { readonly status: string }[] }>;
+  /** Added here, by test file. */
+  readonly testHashes?: Readonly<Record<string, string>>;
 }
 
 export const reportIn = (folder: string): string => join(folder, "report.json");
+
+const readReport = (folder: string): Report => JSON.parse(readFileSync(reportIn(folder), "utf8"));
 
 /** Stryker would keep a survivor's result too, unless a test with a new name reaches it. */
 function withoutSurvivors(report: Report): Report {
@@ -42,8 +47,13 @@ function withoutSurvivors(report: Report): Report {
 export function runStryker({ folder, mutate, tests, expressions, survivorsOnly }: StrykerRun): boolean {
   const known = join(folder, "known-results.json");
   mkdirSync(folder, { recursive: true });
-  if (survivorsOnly)
-    writeFileSync(known, JSON.stringify(withoutSurvivors(JSON.parse(readFileSync(reportIn(folder), "utf8")))));
+  const testHashes = Object.fromEntries(tests.map((test) => [test, hash("sha256", readFileSync(test))]));
+  const last = survivorsOnly ? readReport(folder) : undefined;
+  const tried = tests.filter((test) => last?.testHashes?.[test] !== testHashes[test]);
+  if (last) {
+    writeFileSync(known, JSON.stringify(withoutSurvivors(last)));
+    console.log(`Trying the survivors against the new and changed test files: ${tried.join(", ") || "none"}`);
+  }
   const config = {
     mutate,
     testRunner: "warm-vitest",
@@ -70,8 +80,13 @@ export function runStryker({ folder, mutate, tests, expressions, survivorsOnly }
   writeFileSync(file, JSON.stringify(config));
   const { status } = spawnSync("npx", ["--yes", `--package=${STRYKER}`, "stryker", "run", file], {
     stdio: "inherit",
-    env: { ...process.env, STADION_MUTATION_TESTS: JSON.stringify(tests) },
+    env: {
+      ...process.env,
+      STADION_MUTATION_TESTS: JSON.stringify(tests),
+      STADION_MUTATION_TRIED: JSON.stringify(tried),
+    },
   });
   rmSync(known, { force: true });
+  if (status === 0) writeFileSync(reportIn(folder), JSON.stringify({ ...readReport(folder), testHashes }));
   return status === 0;
 }

@@ -32,6 +32,9 @@ const realTime = { setTimeout, clearTimeout, now: performance.now.bind(performan
 /** A mutant that makes a test wait for ever is detected. The limit leaves room for a busy machine. */
 const timeLimitFor = (usualMs: number): number => 4_000 + 8 * usualMs;
 
+/** Tests in other files are collected, so that Stryker keeps their earlier results. */
+const TRIED_FILES: readonly string[] = JSON.parse(process.env.STADION_MUTATION_TRIED ?? "[]");
+
 /** How many mutants each test has detected. */
 const detections = new Map<string, number>();
 
@@ -110,6 +113,7 @@ async function runMutant(tests: readonly RunnerTestCase[], mutant: Required<Requ
   const ids = mutant.tests.toSorted((a, b) => cost(a) - cost(b));
   for (const [index, id] of ids.entries()) {
     const collected = tests[Number(id)] as RunnerTestCase;
+    if (!TRIED_FILES.some((file) => collected.fullTestName.startsWith(`${file} > `))) continue;
     const failure = (): Promise<string | undefined> => failureOf(collected, timeLimitFor(durations[id] ?? 0));
     const failureMessage = await failure();
     if (!failureMessage) continue;
