@@ -7,10 +7,9 @@ import { portRanges } from "#controllers/ports/port-range.ts";
 import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
-import type { Controller } from "#kube/runtime/controller.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
-import { runGroups } from "#runtime/runnable.ts";
+import { type Runnable, runGroups } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { type EmbeddedTestApi, gates, openTestApi } from "./embedded-api.ts";
 
@@ -27,7 +26,7 @@ export interface LateCache {
 
 /** Stops when the test ends. `wrapClient` wraps the controller's client. */
 export async function withLateCache(
-  create: (options: FleetOptions & GameServerSetOptions) => Controller,
+  create: (options: FleetOptions & GameServerSetOptions) => Runnable,
   wrapClient: (client: Client) => Client = (client) => client,
   portRange = { min: 7000, max: 7099 },
 ): Promise<LateCache> {

@@ -1,11 +1,19 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
-import { FLEETS } from "#api/agones/resources.ts";
+import { describe, expect, test } from "vitest";
+import type { GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { MOVE_IDLE_SERVERS_ANNOTATION } from "#rules/fleet/moving-servers.ts";
+import { buildPod } from "#rules/pod/pod.ts";
 import { inState, settled, withFleet } from "#tests/controller-harness/arena.ts";
-import { fleetOf } from "#tests/controller-harness/changes.ts";
-import { cordon } from "#tests/controller-harness/node-changes.ts";
+import { askForState, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { withLateCache } from "#tests/controller-harness/late-cache.ts";
+import { cordon, taint } from "#tests/controller-harness/node-changes.ts";
+import { Nodes } from "#tests/controller-harness/nodes.ts";
 import type { World } from "#tests/controller-harness/world.ts";
+import { Consolidator } from "./consolidator.ts";
 
 const IDLE_MS = 30_000;
 /** The consolidator's estimate uses 9 of these. */
@@ -143,4 +151,110 @@ test("converges from any layout, one node at a time, and then moves nothing", { 
     }),
     { numRuns: 4 },
   );
+});
+
+describe("without other controllers", () => {
+  const CHECK_MS = 10_000;
+  const pod = { gates, version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
+
+  /** Node-1 has a match and two idle servers. Node-2 has the servers `a` and `b`, and node-3 is empty. */
+  async function open(podSpec: Partial<GameServerSpec["template"]["spec"]> = {}, scheduling = "Packed") {
+    let consolidator: Consolidator | undefined;
+    const { api, clock } = await withLateCache((options) => {
+      consolidator = new Consolidator({ ...options, idleMs: IDLE_MS, pod });
+      return consolidator;
+    });
+    const { client } = api;
+    for (const node of ["node-1", "node-2", "node-3"]) await new Nodes(client).add(node);
+    const { spec } = templateOf("1");
+    const template = { spec: { ...spec, template: { spec: { ...spec.template.spec, ...podSpec } } } };
+    const set = await client.create(GAMESERVERSETS, {
+      apiVersion: "agones.dev/v1",
+      kind: "GameServerSet",
+      metadata: { name: "arena", namespace: "default" },
+      spec: { replicas: 0, template, scheduling: scheduling as GameServerSpec["scheduling"] },
+    });
+    const place = (name: string, nodeName: string, state: GameServerState = "Ready") =>
+      client.create(GAMESERVERS, { ...gameServerFromSet(set, name), status: { state, nodeName } });
+    await place("match", "node-1", "Allocated");
+    for (const name of ["x", "y"]) await place(name, "node-1");
+    for (const name of ["a", "b"]) await place(name, "node-2");
+    return {
+      client,
+      place,
+      become: (name: string, state: GameServerState) => askForState(client, name, state),
+      /** The node that is being vacated after this time. */
+      nodeAfter: (ms: number) => clock.advance(ms).then(() => consolidator?.node),
+    };
+  }
+  type Change = (cluster: Awaited<ReturnType<typeof open>>) => Promise<unknown>;
+
+  const optOut: Change = ({ client }) => {
+    const patch = { metadata: { annotations: { [MOVE_IDLE_SERVERS_ANNOTATION]: "false" } } };
+    return client.patch(GAMESERVERSETS, "default", "arena", { type: "merge", patch });
+  };
+  const addUnschedulablePod: Change = async ({ client, place }) => {
+    const created = await client.create(PODS, buildPod(await place("waiting", "", "Starting"), pod));
+    const conditions = [{ type: "PodScheduled", status: "False" as const, reason: "Unschedulable" }];
+    await client.updateStatus(PODS, { ...created, status: { conditions } });
+  };
+
+  test.each<[string, Change, Parameters<typeof open>?]>([
+    ["one of its servers is still starting", ({ become }) => become("a", "Scheduled")],
+    ["its set has opted out", optOut],
+    ["its set is Distributed", async () => {}, [{}, "Distributed"]],
+    ["its Pods select it", async () => {}, [{ nodeSelector: { "kubernetes.io/hostname": "node-2" } }]],
+    ["its Pods name it", async () => {}, [{ nodeName: "node-2" }]],
+    ["the other occupied node is tainted", ({ client }) => taint(client, "node-1", "dedicated")],
+    ["the other occupied node is cordoned", ({ client }) => cordon(client, "node-1")],
+    ["a Pod cannot be scheduled", addUnschedulablePod],
+  ])("a node is not vacated if %s", async (_, change, options = []) => {
+    const cluster = await open(...options);
+    await change(cluster);
+    for (let check = 0; check < 6; check++) expect(await cluster.nodeAfter(CHECK_MS)).toBeUndefined();
+  });
+
+  test("a node's idle time counts from its last match", async () => {
+    const { become, nodeAfter } = await open();
+    await become("a", "Allocated");
+    await nodeAfter(2 * IDLE_MS);
+    await become("a", "Ready");
+    expect([await nodeAfter(IDLE_MS - CHECK_MS), await nodeAfter(CHECK_MS)]).toEqual([undefined, "node-2"]);
+  });
+
+  test.each<[string, Change]>([
+    ["a server starts on an empty node", ({ place }) => place("new", "node-3")],
+    ["the node is cordoned", ({ client }) => cordon(client, "node-2")],
+    ["its set opts out", optOut],
+    ["a Pod cannot be scheduled", addUnschedulablePod],
+  ])("an attempt stops when %s", async (_, change) => {
+    const cluster = await open();
+    expect(await cluster.nodeAfter(IDLE_MS + 2 * CHECK_MS)).toBe("node-2");
+    await change(cluster);
+    expect(await cluster.nodeAfter(CHECK_MS)).toBeUndefined();
+  });
+
+  test("an attempt goes on while servers move, and stops when none does", async () => {
+    const { become, nodeAfter } = await open();
+    const nodes = new Set<string | undefined>();
+    await nodeAfter(IDLE_MS);
+    for (let check = 0; check < 90; check++) {
+      if (check === 45) await become("a", "Shutdown");
+      nodes.add(await nodeAfter(CHECK_MS));
+    }
+    expect([...nodes]).toEqual(["node-2"]);
+    for (let check = 0; check < 45; check++) nodes.add(await nodeAfter(CHECK_MS));
+    expect(nodes).toContain(undefined);
+  });
+
+  test.each([
+    ["succeeds", "at once", "Shutdown", "node-2"],
+    ["stops", "after a pause", "Allocated", undefined],
+  ] as const)("after an attempt %s, the next node is vacated %s", async (_, __, state, next) => {
+    const { place, become, nodeAfter } = await open();
+    await place("only", "node-3");
+    expect(await nodeAfter(IDLE_MS + CHECK_MS)).toBe("node-3");
+    await become("only", state);
+    expect([await nodeAfter(2 * CHECK_MS), await nodeAfter(IDLE_MS - CHECK_MS)]).toEqual([next, "node-2"]);
+  });
 });

@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { GameServerRecord } from "#api/endings/record.ts";
-import { notFound } from "#api/meta/status.ts";
+import { alreadyExists, notFound, statusError } from "#api/meta/status.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
+import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { MAX_RECORD_AGE_MS, RECORD_LIMITS } from "./decide-retention.ts";
@@ -10,7 +11,9 @@ import { RecordKeeper } from "./record-keeper.ts";
 function start(recordOutput = true) {
   const clock = new FakeClock();
   const api = { records: new Map<string, GameServerRecord>(), requests: 0, peak: 0, hasCrd: true };
-  const client = {
+  /** What happens to the next creations. */
+  const faults: Fault[] = [];
+  const store = {
     list: async () => {
       api.requests++;
       if (!api.hasCrd) throw notFound("stadion.dev", "gameserverrecords", "");
@@ -18,6 +21,7 @@ function start(recordOutput = true) {
     },
     create: async (_: unknown, record: GameServerRecord) => {
       api.requests++;
+      if (api.records.has(record.metadata.name ?? "")) throw alreadyExists("stadion.dev", "gameserverrecords", "");
       api.peak = Math.max(api.peak, api.records.set(record.metadata.name ?? "", record).size);
     },
     delete: async (_: unknown, __: string, name: string) => {
@@ -25,21 +29,27 @@ function start(recordOutput = true) {
       api.records.delete(name);
     },
   };
+  const client = withFaults(store as never, ({ verb }) => (verb === "create" ? faults.shift() : undefined));
   const recorder = new FakeEventRecorder();
-  const keeper = new RecordKeeper({ client: client as never, recorder, clock, log, recordOutput });
+  const keeper = new RecordKeeper({ client, recorder, clock, log, recordOutput });
   const stop = new AbortController();
   const running = Promise.resolve().then(() => keeper.run(stop.signal));
   onTestFinished(() => {
     stop.abort();
     return running;
   });
-  const end = (name: string, more = {}, namespace = "default") => {
+  const end = (name: string, more = {}, namespace = "default", isReused?: true) => {
     const endedAt = new Date(clock.now()).toISOString();
     const ending = { gameServerName: name, gameServerUID: name, fleetName: "arena", inMatch: false, endedAt };
-    keeper.add({ namespace, output: "secret", ending: { ...ending, reason: "Crashed", ...more } });
+    keeper.add({
+      namespace,
+      ...(isReused && { isReused }),
+      output: "secret",
+      ending: { ...ending, reason: "Crashed", ...more },
+    });
   };
   const names = () => [...api.records.values()].map(({ spec }) => spec.gameServerName);
-  return { clock, api, end, names, recorder };
+  return { clock, api, faults, end, names, recorder };
 }
 
 test("a crash loop of 10,000 servers makes few requests and keeps the record of an earlier failed match", async () => {
@@ -152,4 +162,55 @@ test("a record has its allocation's labels, if they could be told from its templ
   end("alone", { labels: { match: "17" } });
   await clock.advance(1000);
   expect([...api.records.values()].map(({ metadata }) => metadata.labels?.match)).toEqual(["17", undefined]);
+});
+
+test.each<[string, Fault, string[]]>([
+  ["gets no connection", { type: "refuse" }, ["first", "second"]],
+  ["loses its response", { type: "lose-response" }, ["first", "second"]],
+  ["is throttled", { type: "refuse", error: statusError("TooManyRequests", "slow down") }, ["first", "second"]],
+  ["is refused", { type: "refuse", error: statusError("Forbidden", "exceeded quota") }, ["second"]],
+])("a creation that %s holds up no other record, and none is kept for ever", async (_, fault, kept) => {
+  const { clock, faults, end, names } = start();
+  faults.push(fault);
+  for (const name of ["first", "second"]) {
+    end(name);
+    await clock.advance(5000);
+  }
+  expect(names()).toEqual(kept);
+  await clock.advance(MAX_RECORD_AGE_MS + 3_600_000);
+  expect(names()).toEqual([]);
+});
+
+test("a record expires although its creation arrived after the connection broke", async () => {
+  const { clock, faults, end, names } = start();
+  const late = Promise.withResolvers<() => Promise<unknown>>();
+  faults.push({ type: "commit-late", hold: late.resolve }, { type: "delay", until: clock.sleep(5000) });
+  end("late");
+  await clock.advance(4000);
+  await (await late.promise)();
+  expect(names()).toEqual(["late"]);
+  await clock.advance(MAX_RECORD_AGE_MS + 3_600_000);
+  expect(names()).toEqual([]);
+});
+
+test("a run whose server goes on leaves no record, which would say that the server is gone", async () => {
+  const { clock, end, names } = start();
+  end("reused", { reason: "ClaimTimeout", inMatch: true }, "default", true);
+  end("gone", { reason: "ClaimTimeout", inMatch: true });
+  await clock.advance(1000);
+  expect(names()).toEqual(["gone"]);
+});
+
+test("a failed match gets its record, with the game's output and its fleet's label, during a crash loop", async () => {
+  const { clock, api, end } = start();
+  for (let server = 0; server < 30; server++) {
+    end(`loop-${server}`);
+    await clock.advance(100);
+  }
+  end("match", { inMatch: true });
+  await clock.advance(2000);
+  expect([...api.records.values()].at(-1)).toMatchObject({
+    metadata: { labels: { "agones.dev/fleet": "arena" } },
+    spec: { gameServerName: "match", output: "secret" },
+  });
 });
