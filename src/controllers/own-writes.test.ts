@@ -124,6 +124,14 @@ describe("an update", () => {
     expect(await settle(60_000, lost)).toEqual({ reads: 0, missing: [] });
   });
 
+  test("whose response is lost hides the cached object if the read finds none", async () => {
+    const { own, show, settle } = setUp();
+    show(version("1"));
+    await expect(own.update(version("1"), lost)).rejects.toThrow("connection reset");
+    await settle(0, notFound);
+    expect(own.ownedBy(owner)).toEqual([]);
+  });
+
   test("that is rejected changes nothing", async () => {
     const { own, show, settle } = setUp();
     show(version("1"));
@@ -213,6 +221,19 @@ describe("a creation", () => {
       expect([names.length, own.recheckAfter(owner, 10_000)]).toEqual([reads, next]);
     },
   );
+
+  test("by another leader is looked for unless it is cached, and only for its owner", async () => {
+    const { own, show, settle } = setUp();
+    const other = buildSet("other", 1);
+    own.expect(owner, "a");
+    expect(own.recheckAfter(other, 0)).toBeUndefined();
+    own.forget(other);
+    await settle(0, async () => version("1"));
+    expect(own.ownedBy(owner)).toEqual([version("1")]);
+    show(version("1"));
+    own.expect(owner, "a");
+    expect((await settle(0, lost)).reads).toBe(0);
+  });
 
   test("is forgotten with its owner", async () => {
     const { own } = setUp();

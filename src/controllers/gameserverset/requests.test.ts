@@ -2,12 +2,16 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { TransportError } from "#kube/transport/transport.ts";
+import { buildPod } from "#rules/pod/pod.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { askForState, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { containerOf } from "#tests/controller-harness/gameserver-rig.ts";
 import { type LateCache, withLateCache } from "#tests/controller-harness/late-cache.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 import { createGameServerSetController } from "./controller.ts";
@@ -122,6 +126,19 @@ test("a creation that may still arrive keeps its port although its repeats are r
   expect(freePorts(cache)).toBe(99);
 });
 
+test("a server that is deleted before the cache shows it is replaced, and its port is free again", async () => {
+  const cache = await withLateCache(createGameServerSetController);
+  cache.hide(GAMESERVERS.plural);
+  await createSet(cache, 1);
+  const { name = "" } = ((await servers(cache))[0] as GameServer).metadata;
+  const patch = { metadata: { finalizers: null } };
+  await cache.api.client.patch(GAMESERVERS, "default", name, { type: "merge", patch });
+  await cache.api.client.delete(GAMESERVERS, "default", name);
+  await cache.clock.advance(15_000);
+  expect((await servers(cache)).map(({ metadata }) => metadata.name === name)).toEqual([false]);
+  expect(freePorts(cache)).toBe(99);
+});
+
 test("deleting a set releases the ports of its unconfirmed creations", async () => {
   const cache = await withLateCache(createGameServerSetController, (client) => ({
     ...client,
@@ -168,4 +185,19 @@ test("a busy set writes its status twice a second, and the last change is not lo
   expect(writes).toBe(8);
   await cache.clock.advance(500);
   expect((await cache.api.client.get(GAMESERVERSETS, "default", "arena")).status?.readyReplicas).toBe(100);
+});
+
+test("an image that cannot be pulled is reported at once, although the server does not change", async () => {
+  const cache = await withLateCache(createGameServerSetController);
+  const { client } = cache.api;
+  await createSet(cache, 1);
+  const options = { gates, version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
+  const { spec, ...pod } = buildPod((await servers(cache))[0] as GameServer, options);
+  const created = await client.create(PODS, { ...pod, spec: { ...spec, nodeName: "node-1" } });
+  await cache.clock.advance(10_000);
+  const containerStatuses = [containerOf({ waiting: { reason: "ImagePullBackOff", message: "no such image" } }, "")];
+  await client.updateStatus(PODS, { ...created, status: { phase: "Pending", containerStatuses } });
+  await cache.clock.advance(100);
+  const { status } = await client.get(GAMESERVERSETS, "default", "arena");
+  expect(status?.startProblems).toMatchObject([{ detail: expect.stringContaining("no such image") }]);
 });
