@@ -1,8 +1,11 @@
 import { describe, expect, it, vi } from "vitest";
+import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import { statusError } from "#api/meta/status.ts";
 import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
-import { FakeGameServerApi, gameServer, NAME, NAMESPACE } from "./testing/fake-gameserver-api.ts";
+import type { GameServerSession } from "./game-server-session.ts";
+import { FakeGameServerApi, type Fault, gameServer, NAME, NAMESPACE } from "./testing/fake-gameserver-api.ts";
+import { openLobby } from "./testing/lobby-fixture.ts";
 import { startSession } from "./testing/session-fixture.ts";
 
 const never = new AbortController().signal;
@@ -61,6 +64,23 @@ describe("state changes", () => {
     session.ready();
     await clock.advance(5000);
     expect(api.patches).toEqual([]);
+  });
+
+  it("can leave Shutdown in local mode", async () => {
+    const api = new FakeGameServerApi(gameServer({ state: "Shutdown" }));
+    const { clock, session, state } = startSession(api, { endless: true });
+    api.faults.push("unreachable", "unreachable");
+    await Promise.all([session.take(() => session.allocate()), clock.advance(5000)]);
+    expect(state()).toBe("Allocated");
+  });
+
+  it("under `stadion dev` end a match only from the second Ready(), because the server may be Ready first", async () => {
+    const { api, clock, session, state } = startSession();
+    api.write({ metadata: { annotations: { "stadion.dev/dev-process": "4711" } }, status: { state: "Allocated" } });
+    for (const expected of ["Allocated", "RequestReady"]) {
+      await Promise.all([session.ready(), clock.advance(500)]);
+      expect(state()).toBe(expected);
+    }
   });
 
   it("are logged when they are skipped", async () => {
@@ -135,6 +155,18 @@ describe("reservations", () => {
     expect(state()).toBe("Reserved");
     await clock.advance(30_000);
     expect(state()).toBe("RequestReady");
+  });
+
+  it.each<[string, string, (session: GameServerSession) => unknown]>([
+    ["RequestReady", "a label", (session) => session.setLabel("map", "docks")],
+    ["Reserved", "a Reserve() without a duration", (session) => session.reserve(0n)],
+  ])("leave the server %s after %s", async (expected, _, call) => {
+    const { clock, session, state } = startSession();
+    session.reserve(10n);
+    await clock.advance(500);
+    call(session);
+    await clock.advance(10_000);
+    expect(state()).toBe(expected);
   });
 
   it("do not revert an allocation when they expire", async () => {
@@ -246,6 +278,49 @@ describe("health", () => {
     expect(state()).toBe("Unhealthy");
   });
 
+  it("failure is written after an outage, although the game has recovered and its reservation has ended", async () => {
+    const { api, clock, session, state } = startSession();
+    session.probe();
+    session.reserve(21n);
+    await clock.advance(19_000);
+    api.faults.push(...Array<Fault>(3).fill("unreachable"));
+    await clock.advance(1000);
+    session.ping();
+    await clock.advance(1000);
+    session.ready();
+    await clock.advance(5000);
+    expect(state()).toBe("Unhealthy");
+  });
+
+  it.each([
+    [{ periodSeconds: 2, failureThreshold: 5 }, 12_000],
+    [{ periodSeconds: 0, failureThreshold: 0 }, 20_000],
+    [{ periodSeconds: -1, failureThreshold: -1 }, 20_000],
+  ])("with %j fails after %i ms", async (health, ms) => {
+    const { clock, session } = startSession(new FakeGameServerApi(gameServer(undefined, { health })));
+    session.probe();
+    await clock.advance(ms - 1);
+    expect(session.probe()).toBe(true);
+    await clock.advance(1);
+    expect(session.probe()).toBe(false);
+  });
+
+  it.each([
+    [false, "Ready"],
+    [true, "Unhealthy"],
+  ])("after a restart without a journal waits for a ping (one came before the load: %s)", async (pings, expected) => {
+    const api = new FakeGameServerApi();
+    api.write({ metadata: { annotations: { [SDK_WRITE_ANNOTATION]: "earlier.1" } }, status: { state: "Ready" } });
+    api.hide();
+    const { clock, session, state } = startSession(api);
+    expect(session.probe()).toBe(true);
+    if (pings) session.ping();
+    api.show();
+    session.probe();
+    await clock.advance(30_000);
+    expect(state()).toBe(expected);
+  });
+
   it("stays good while pings arrive, because each resets the failure count", async () => {
     const { clock, session, state } = startSession();
     session.probe();
@@ -278,6 +353,67 @@ describe("health", () => {
     await clock.advance(60_000);
     expect(state()).toBe("Unhealthy");
   });
+});
+
+describe("the end of a session", () => {
+  type Lobby = Awaited<ReturnType<typeof openLobby>>;
+
+  describe.each<[string, (lobby: Lobby) => unknown]>([
+    ["a health check", ({ sdk }) => sdk.session.probe()],
+    ["a reservation", ({ sdk, call }) => call(sdk.session.reserve(20n))],
+    ["a held seat", ({ hold }) => hold(["a"], 20)],
+  ])("with %s", (_, begin) => {
+    it("lets no time run out while it refuses the game's calls", async () => {
+      const lobby = await openLobby();
+      const { sdk, api, clock, call, stored } = lobby;
+      await begin(lobby);
+      await clock.advance(19_500);
+      const { status } = stored();
+      api.faults.push("held");
+      await call(sdk.session.setLabel("map", "docks"));
+      const stopped = sdk.session.stop(1000);
+      await clock.advance(600);
+      expect(await call(sdk.session.allocate())).toBe("the SDK server is stopping");
+      await sdk.endErrors();
+      await stopped;
+      expect(stored().status).toEqual(status);
+    });
+
+    it("leaves no timer when the GameServer is deleted", async () => {
+      const lobby = await openLobby();
+      await begin(lobby);
+      lobby.api.write(undefined);
+      await lobby.clock.advance(0);
+      expect(lobby.clock.pending).toBe(0);
+    });
+  });
+
+  it("starts nothing more for a probe, a new seat or the controller's check", async () => {
+    const { sdk, api, clock, call, hold, stored } = await openLobby();
+    api.faults.push("held");
+    await call(sdk.session.setLabel("map", "docks"));
+    const stopped = sdk.session.stop(2000);
+    hold(["a"], 1);
+    api.write({ metadata: { annotations: { ...stored().metadata.annotations, [SDK_CHECK_ANNOTATION]: "1" } } });
+    await clock.advance(2000);
+    await stopped;
+    sdk.session.probe();
+    expect([sdk.waiting, clock.pending]).toEqual([["agones.dev/sdk-map=docks"], 0]);
+  });
+});
+
+it("serves only the GameServer that owns its Pod, and not an earlier or later one of the same name", async () => {
+  const withUid = (uid: string) => ({ ...gameServer(), metadata: { ...gameServer().metadata, uid } });
+  const { api, clock, session } = startSession(new FakeGameServerApi(withUid("earlier")), { uid: "own" });
+  for (const uid of ["own", "later"]) {
+    session.setLabel("next", uid);
+    api.faults.push("unreachable");
+    await clock.advance(0);
+    api.create(withUid(uid));
+    await clock.advance(10_000);
+  }
+  expect(api.effects.map(({ after }) => after.metadata.uid)).toEqual(["own"]);
+  expect(api.listeners).toBe(0);
 });
 
 describe("reads", () => {

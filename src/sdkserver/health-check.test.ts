@@ -1,5 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { silentLogger } from "#runtime/logger.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { FakeGameServerApi, gameServer } from "./testing/fake-gameserver-api.ts";
 import { startSession } from "./testing/session-fixture.ts";
 
 test("logs each missed ping and the final failure, and a ping resets the count", async () => {
@@ -18,4 +20,17 @@ test("logs each missed ping and the final failure, and a ping resets the count",
     [{}, expect.stringMatching(/health check/)],
   ]);
   expect(state()).toBe("Unhealthy");
+});
+
+test("a stall of the SDK server is no missed ping, because pings may still be unread", async () => {
+  const clock = new FakeClock();
+  const api = new FakeGameServerApi(gameServer({ state: "Ready" }, { health: { failureThreshold: 1 } }));
+  const { session } = startSession(api, { clock });
+  session.probe();
+  const monotonic = clock.monotonic.bind(clock);
+  clock.monotonic = () => monotonic() + 60_000;
+  await clock.advance(5000);
+  expect(session.probe()).toBe(true);
+  await clock.advance(5000);
+  expect(session.probe()).toBe(false);
 });

@@ -230,6 +230,25 @@ describe.each([
     await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
   });
 
+  test("fails after a scale-down, even if the response to Ready() was lost", async () => {
+    const game = await readyGame();
+    if (call === "allocate") game.allocate();
+    else await game.call("reserve");
+    await game.pass();
+    game.api.live = false;
+    game.api.faults.push("lost-response");
+    await game.call("ready");
+    game.api.create(endedBy(game.stored, "Shutdown", "ScaledDown"));
+    await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
+  });
+
+  test("succeeds after the idle game's own Shutdown()", async () => {
+    const game = await readyGame();
+    await game.call("shutdown");
+    await game.pass();
+    await expect(game.call(call)).resolves.toBeDefined();
+  });
+
   test("is stored when it returns, without waiting for the interval", async () => {
     const game = await readyGame();
     await game.delayWrites();
@@ -308,6 +327,27 @@ describe("a launched game", () => {
     await game.launch();
     await game.reset();
     expect(await game.values()).toEqual(TAKEN);
+  });
+
+  test("keeps its allocation's values after calls that do not show it the allocation", async () => {
+    const game = open();
+    await game.call("getGameServer");
+    await expect(game.call("reserve")).rejects.toMatchObject({ code: "FailedPrecondition" });
+    await game.launch();
+    await game.call("setAnnotation", { key: "ranked", value: "true" });
+    await game.reset();
+    expect(await game.values()).toEqual(TAKEN);
+  });
+
+  test("keeps its own pending initial values through a restart", async () => {
+    const game = open();
+    await game.launch();
+    await game.delayWrites();
+    await game.count({ countDiff: 2n });
+    await game.call("setLabel", { key: "build", value: "7" });
+    game.crash();
+    expect(await game.values()).toEqual(["false", "false", 3n, ["ann"]]);
+    expect(game.stored.metadata.labels).toMatchObject({ "agones.dev/sdk-build": "7" });
   });
 
   test("adds its own initial values once, and can change them", async () => {

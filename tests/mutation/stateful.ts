@@ -43,7 +43,11 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "{game-server-reader,game-server-session,health-check,newest-game-server,reserve-timer}",
       "seats/{departures,list-appender,seat-timers}",
     ],
-    ["!(shared-server)", "seats/*", "writes/{allocation-race,drain-writes,first-read,match-start}", "runs/launch"],
+    [
+      ...["!(shared-server)", "seats/*", "counts/{counters,players}", "runs/{game-runs,launch,restore}"],
+      "writes/{allocation-race,change-journal,decide-size-limit,drain-writes,first-read,match-start}",
+      ...["writes/{read-first,unheard-allocations,waiting-calls}", "node/forwarder-protocol"],
+    ],
   ),
   gameservers: inside(
     "controllers",

@@ -3,6 +3,7 @@ import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
+import { Departures, LIMIT } from "./departures.ts";
 
 describe("a returning player", () => {
   /** The pause between writes has just begun. */
@@ -80,6 +81,41 @@ describe.each(["unreachable", "held", "lost-response"] as const)(
     });
   },
 );
+
+test("a player is refused if a read shows that a postponed Ready() has been written", async () => {
+  const { sdk, api, clock, call, hold, append, seats } = await openLobby();
+  hold(["a"]);
+  await call(sdk.session.ready());
+  api.live = false;
+  api.faults.push(undefined, "lost-response");
+  await clock.advance(30_500);
+  expect(await append("a")).toContain("the server is leaving");
+  await clock.advance(10_000);
+  expect([sdk.state, seats()]).toEqual(["RequestReady", []]);
+});
+
+test("an append that lost the last place confirms a seat that is held for its player since", async () => {
+  const { sdk, api, clock, call, hold, allocate, seats } = await openLobby();
+  hold(["a", "b"]);
+  const appended = sdk.session.append(signal, "players", "late");
+  hold(["c"]);
+  api.onPatched = () => {
+    api.onPatched = () => {};
+    allocate({ deleteValues: ["c"], addValues: ["late"], holdSeconds: 30 });
+  };
+  expect(await call(appended)).toBe("ok");
+  await clock.advance(31_000);
+  expect(seats()).toEqual(["late"]);
+});
+
+test("only the latest departures are remembered", () => {
+  const departures = new Departures();
+  const leave = (...remove: string[]) => departures.record({ type: "list", key: "players", add: [], remove });
+  const hasLeft = ["regular", "once", "recent"].map((value) => departures.watch("players", value));
+  leave("regular", "once", "recent", "regular");
+  leave(...Array.from({ length: LIMIT - 2 }, (_, index) => `other-${index}`));
+  expect(hasLeft.map((check) => check())).toEqual([true, false, true]);
+});
 
 test("an append fails if a party took the last place, even if another player has left since", async () => {
   const { sdk, api, clock, call, hold, remove, seats } = await openLobby();

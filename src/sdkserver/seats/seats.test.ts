@@ -177,6 +177,37 @@ test("appends get a response while the API server is silent, and refusals share 
   expect(api.patches.length).toBe(requests + 1);
 });
 
+test("a player with a seat is admitted at once, even if the watch has not shown it or writes fail", async () => {
+  const { api, clock, allocate, append } = await openLobby({ capacity: 0n });
+  api.live = false;
+  allocate({ capacity: 2n, addValues: ["a"], holdSeconds: 30 });
+  api.faults.push(undefined, "held");
+  const start = clock.now();
+  expect(await append("a")).toBe("ok");
+  expect(clock.now() - start).toBeLessThan(500);
+});
+
+test("an append succeeds if the game deletes the value before it is written", async () => {
+  const { sdk, clock, call, hold, remove, seats } = await openLobby();
+  hold(["a"]);
+  await call(sdk.session.setLabel("round", "1"));
+  const appended = sdk.session.append(signal, "players", "b");
+  await remove("b");
+  expect(await call(appended)).toBe("ok");
+  await clock.advance(1000);
+  expect(seats()).toEqual(["a?"]);
+});
+
+test("a seat can be cancelled each time that it is held", async () => {
+  const { clock, hold, remove, seats } = await openLobby();
+  for (const _ of [1, 2]) {
+    hold(["a"]);
+    await remove("a");
+    await clock.advance(1000);
+    expect(seats()).toEqual([]);
+  }
+});
+
 test("a player who leaves before the confirmation is written frees the seat", async () => {
   const { clock, hold, append, remove, seats } = await openLobby();
   hold(["a", "b", "c"]);
@@ -291,6 +322,15 @@ describe("after a restart", () => {
     await clock.advance(29_999);
     expect(seats()).toEqual(["a?"]);
     await clock.advance(1);
+    expect(seats()).toEqual([]);
+  });
+
+  test("with a journal that is lost while no seat is held, the first hold expires", async () => {
+    const { sdk, clock, hold, seats } = await openLobby();
+    sdk.disk = undefined;
+    sdk.restart();
+    hold(["a"]);
+    await clock.advance(30_000);
     expect(seats()).toEqual([]);
   });
 
