@@ -365,6 +365,36 @@ describe("a launched game", () => {
     expect(await game.values()).toEqual(["false", "false", 3n, ["ann", "hard"]]);
   });
 
+  test("can count down from an increment that did not fit", async () => {
+    const game = open();
+    await game.launch({ ...ROOM, counters: { score: { action: "Increment", amount: 5n, capacity: 3n } } });
+    await game.count({ countDiff: -1n });
+    expect(await game.values()).toEqual(["false", "false", 2n, ["ann"]]);
+  });
+
+  test("can set a count that it has incremented, after a restart", async () => {
+    const game = open();
+    await game.launch();
+    for (const _ of [1, 2]) {
+      await game.count({ countDiff: 1n });
+      await game.pass();
+    }
+    game.crash();
+    await game.count({ count: 5n });
+    expect(await game.values()).toEqual(["false", "false", 6n, ["ann"]]);
+  });
+
+  test("keeps its allocation's values if the SDK server restarted between two runs", async () => {
+    const game = open();
+    await game.launch();
+    game.endMatch();
+    await game.report({ run: 1, exitCode: 0 });
+    game.crash();
+    await game.launch();
+    await game.reset();
+    expect(await game.values()).toEqual(TAKEN);
+  });
+
   test("keeps held seats when it clears the list", async () => {
     const game = open();
     await game.launch({ ...ROOM, lists: { players: { addValues: ["ann"], holdSeconds: 60 } } });

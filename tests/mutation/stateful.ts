@@ -57,7 +57,12 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   "sdk-runs": inside(
     "sdkserver",
     ["runs/{game-runs,initial-values,late-values,run-view}"],
-    ["runs/*", "later-run", "writes/{loaded,match-start}"],
+    [
+      "runs/*",
+      "{game-server-session,later-run,lost-writes,order,slow-api}",
+      "writes/{allocation-race,loaded,match-start}",
+      "node/forwarder-protocol",
+    ],
   ),
   matches: inside(
     "allocation",

@@ -1,13 +1,17 @@
+import { getEventListeners } from "node:events";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { BOTH_SIGNALLED } from "#api/core/supervision.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { silentLogger } from "#runtime/logger.ts";
 import { trimGameServer } from "../game-server-source.ts";
-import type { Fault } from "../testing/fake-gameserver-api.ts";
+import { FakeGameServerApi, type Fault, gameServer } from "../testing/fake-gameserver-api.ts";
 import { ReusingServer, TEMPLATE_LABELS } from "../testing/runs-fixture.ts";
+import { startSession } from "../testing/session-fixture.ts";
 
 const signal = new AbortController().signal;
 const MATCH = {
@@ -53,6 +57,64 @@ test("Shutdown() resets the server in one write, and the old process sees only t
     2,
     events,
   ]);
+});
+
+test.each([
+  ["the match ends", "stop"],
+  ["the runner disconnects", "wait"],
+])("the report of a running game waits until %s, and leaves no listener", async (_, order) => {
+  const server = await inMatch();
+  const call = new AbortController();
+  const orders: unknown[] = [];
+  void server.runs.report({ run: 1 }, call.signal).then((each) => orders.push(each));
+  await server.pass(60_000);
+  expect(orders).toEqual([]);
+  if (order === "stop") server.endMatch();
+  else call.abort();
+  await server.pass(0);
+  expect([orders, getEventListeners(call.signal, "abort")]).toEqual([[order], []]);
+});
+
+test.each([
+  [{ stopStep: "SIGTERM" }, 2, "hold", []],
+  [{ bothSignalled: true }, 2, "hold", [BOTH_SIGNALLED]],
+  [{ mayRestart: true }, 2, "hold", []],
+  [{ mayRestart: true }, 1, "exit", []],
+] as const)("the report %j with maxMatches %i gets %s, and the match goes on", async (report, max, order, warnings) => {
+  const server = await inMatch(MATCH, max);
+  expect(await server.report({ run: 1, ...report })).toBe(order);
+  await server.pass();
+  const reasons = server.recorder.events.filter(({ type }) => type === "Warning").map(({ reason }) => reason);
+  expect([server.stored.status?.state, reasons]).toEqual(["Allocated", warnings]);
+});
+
+test("orders follow the Pod's own GameServer, although the cache first showed an earlier one of its name", async () => {
+  const own = gameServer({ state: "Allocated" });
+  const earlier = { ...gameServer({ state: "Shutdown" }), metadata: { ...own.metadata, uid: "earlier" } };
+  const { api, runs } = startSession(new FakeGameServerApi(earlier), { uid: own.metadata.uid });
+  api.create(own);
+  expect(await runs.report({ run: 1, gameExited: true }, signal)).toBe("hold");
+});
+
+test("a game cannot flood the log with stop steps", async () => {
+  const log = { ...silentLogger, info: vi.fn() };
+  const { runs } = startSession(undefined, { log });
+  for (let step = 0; step < 1000; step++) await runs.report({ stopStep: "SIGTERM" }, signal);
+  expect(log.info).toHaveBeenCalledWith({ step: "SIGTERM" }, "Stopping the game");
+  expect(log.info.mock.calls.length).toBeLessThan(100);
+});
+
+test.each([
+  ["before", false],
+  ["after", true],
+])("an SDK server that stops %s the start of a run gives no more orders, and leaves no timer", async (_, starts) => {
+  const server = await inMatch();
+  server.endMatch();
+  const exit = { run: 1, exitCode: 0 };
+  await server.until(server.runs.report(exit, signal));
+  if (starts) expect(await server.report(exit)).toBe("start");
+  const [order] = await server.until(Promise.all([server.runs.report(exit, signal), server.runs.stop(0)]));
+  expect([order, server.clock.pending, server.api.listeners]).toEqual(["wait", 0, 0]);
 });
 
 test.each([false, true])("endMatch stops the process, and drops its pending calls (restart: %s)", async (restarts) => {
@@ -249,6 +311,7 @@ test("a later run gets the initial delay, and then fails its health check withou
   }
   await server.pass(20_000);
   expect([server.runs.probe(), server.stored.status?.state]).toEqual([false, "Unhealthy"]);
+  expect(server.recorder.events.at(-1)).toMatchObject({ type: "Warning", reason: "Unhealthy" });
 });
 
 test.each([

@@ -1,8 +1,9 @@
+import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
 import { placeholderOf, type RunOrder, type RunReport } from "#api/core/supervision.ts";
-import { isLaunching } from "#rules/gameserver/launch.ts";
+import { hasTestPinged, isLaunching } from "#rules/gameserver/launch.ts";
 import { restartsSlowly } from "#rules/gameserver/reuse.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
@@ -48,6 +49,22 @@ async function probeFor(server: ReusingServer, seconds: number): Promise<void> {
     await server.pass(5000);
   }
 }
+
+test.each<[string, (server: ReusingServer, call: AbortController) => void]>([
+  ["the server is allocated", (server) => server.allocate()],
+  ["the runner disconnects", (_, call) => call.abort()],
+])("an idle runner's report returns as soon as %s, and leaves nothing behind", async (_, act) => {
+  const server = open();
+  await orderFor(server);
+  const call = new AbortController();
+  const orders: RunOrder[] = [];
+  void server.runs.report({}, call.signal).then((order) => orders.push(order));
+  await server.pass();
+  expect(orders).toEqual([]);
+  act(server, call);
+  await server.pass(0);
+  expect([orders, getEventListeners(call.signal, "abort"), server.clock.pending]).toEqual([["hold"], [], 0]);
+});
 
 test("health checks spare an idle server, and begin with the initial delay after a quick load", async () => {
   const server = open();
@@ -219,6 +236,42 @@ test("after a restart, a test run can neither load nor end the match that its se
   await server.until(server.runs.session.shutdown());
   await server.pass();
   expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", false]);
+});
+
+test("after a restart, a test run's Shutdown() does not end its idle server", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  server.crash();
+  await server.until(server.runs.session.shutdown());
+  await server.pass();
+  expect(server.stored.status?.state).toBe("Ready");
+});
+
+test("a test run that calls Shutdown() is stopped at once", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  const [start, held] = [server.clock.now(), server.runs.report({ run: 0 }, new AbortController().signal)];
+  await server.pass(0);
+  await server.until(Promise.all([held, server.runs.session.shutdown()]));
+  expect([await server.report({ run: 0 }), server.clock.now() - start]).toEqual(["stop", 0]);
+});
+
+test("a test server records its first ping, and a second start that is too slow", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" });
+  await orderFor(server);
+  await server.ready();
+  server.runs.session.ping();
+  await server.report({ run: 0 });
+  expect([hasTestPinged(server.stored), restartsSlowly(server.stored)]).toEqual([true, false]);
+  server.api.create(transition(server.stored, { type: "TestRestart", seconds: 10, now: server.clock.now() }));
+  await server.report({ run: 0 });
+  await server.report({ run: 0, exitCode: 0 });
+  await orderFor(server);
+  await server.pass(10_000);
+  await server.until(server.runs.report({ run: 0 }, new AbortController().signal));
+  expect([server.stored.status?.state, restartsSlowly(server.stored)]).toEqual(["Scheduled", true]);
 });
 
 test("a game has loaded even if the journal still names the test run before it", async () => {
