@@ -3,7 +3,7 @@
  * @module-tag slow
  */
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -34,7 +34,7 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
     mkdirSync(folder);
     const server = `#!/bin/sh\nexec "${process.execPath}" "${import.meta.dirname}/saving-game.mjs" "$@"\n`;
     for (const [name, script] of Object.entries({ ...SCRIPTS, server }))
-      writeFileSync(join(folder, name), script, { mode: 0o755 });
+      writeFileSync(join(folder, name), script, { mode: name === "upload.sh" ? 0o644 : 0o755 });
   });
   afterAll(() => backend[Symbol.asyncDispose]());
 
@@ -43,9 +43,8 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
     launch: object,
     more = {},
     variables: readonly object[] = [],
-    store = backend,
+    guide = backend.specFor("script"),
   ): Promise<void> {
-    const guide = store.specFor("script");
     const [game] = guide.template.spec.containers;
     const containers = [{ ...game, image: IMAGE, workingDir: folder, env: [...game.env, ...variables] }];
     const spec = {
@@ -144,6 +143,27 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
     await cluster.stadion("delete fleet interrupted");
   });
 
+  test("keep the files of a failed upload in PENDING_DIR, and no others", async () => {
+    await using store = new Backend();
+    await store.start("127.0.0.1", "folder");
+    const pending = mkdtempSync(join(folder, "pending-"));
+    const guide = store.specFor("script");
+    guide.template.spec.terminationGracePeriodSeconds = 5;
+    await applyFleet("pending", { when: "Created" }, {}, [{ name: "PENDING_DIR", value: pending }], guide);
+    const keptOf = ({ server }) => readdirSync(pending).filter((name) => name.startsWith(`${server}.`));
+
+    const stored = await play("pending", "stored");
+    await stored.tell("exit ana");
+    await eventually(() => expect(store.reports).toHaveLength(1));
+    await eventually(() => expect(keptOf(stored)).toEqual([]));
+
+    const failed = await play("pending", "failed");
+    rmSync(new URL(store.variables.UPLOAD_URL), { recursive: true });
+    await failed.end();
+    await cluster.stadion("delete fleet pending --drain");
+    expect(keptOf(failed).map((name) => readFileSync(join(pending, name, "replay"), "utf8"))).toEqual([SAVED]);
+  });
+
   /** Runs `upload.sh` for a finished match. Its upload server refuses the first connection. */
   async function uploadTo(match: string, respond: RequestListener) {
     const [port, files] = [await freePort(), mkdtempSync(join(folder, "files-"))];
@@ -154,7 +174,7 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
       STADION_MATCH: match,
       MATCH_FILES: files,
     };
-    await using upload = new Program(join(folder, "upload.sh"), [], { env });
+    await using upload = new Program("sh", [join(folder, "upload.sh")], { env });
     await upload.prints(/connect/);
     await using store = createServer(respond).listen(port, "127.0.0.1");
     await once(store, "listening");
@@ -175,7 +195,7 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
   test("skip an empty folder, but fail without one", async () => {
     const codeFor = async (files: string) => {
       const env = { ...backend.variables, STADION_MATCH: "empty", MATCH_FILES: files };
-      return (await new Program(join(folder, "upload.sh"), [], { env }).ended).code;
+      return (await new Program("sh", [join(folder, "upload.sh")], { env }).ended).code;
     };
     expect(await codeFor(mkdtempSync(join(folder, "files-")))).toBe(0);
     expect(await codeFor(join(folder, "missing"))).not.toBe(0);
@@ -185,7 +205,7 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
   test.runIf(NGINX)("finish an upload during which a stop begins", async () => {
     await using webDav = new Backend();
     await webDav.start("127.0.0.1", "WebDAV");
-    await applyFleet("late", { when: "Created" }, {}, [], webDav);
+    await applyFleet("late", { when: "Created" }, {}, [], webDav.specFor("script"));
     const match = await play("late", "late");
     using held = webDav.holdUploads();
     await match.tell("exit ana");
