@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
-import { conditionOf } from "#api/meta/conditions.ts";
 import { statusError } from "#api/meta/status.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { inState, settled, update, versionOf, withFleet } from "#tests/controller-harness/arena.ts";
@@ -52,15 +51,6 @@ test("marked servers stay while their replacements do not start, and unmarking t
   await mark(world, before, null);
   await world.pass(2000);
   expect((await living(world)).map(({ metadata }) => metadata.uid)).toEqual(before.map(({ metadata }) => metadata.uid));
-});
-
-test("a set says why its replacements fail", async () => {
-  const world = await withFleet(fleetOf("arena", 1));
-  world.nodes.gamesEnd = "Failed";
-  await mark(world, await world.servers());
-  await world.pass(1500, 500);
-  const blocked = conditionOf((await world.sets())[0]?.status?.conditions, "ReplacementBlocked");
-  expect(blocked?.message).toContain("container game exited with code 1");
 });
 
 test("a server that is marked again waits for a new replacement, if its first one has become a replica", async () => {

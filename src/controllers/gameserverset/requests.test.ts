@@ -167,7 +167,7 @@ test.each([
   expect(free).toBe(97);
 });
 
-test("a busy set writes its status twice a second, and the last change is not lost", async () => {
+test("a busy set writes its status twice a second, loses no change, and then writes nothing", async () => {
   let writes = 0;
   const cache = await withLateCache(createGameServerSetController, (client) => ({
     ...client,
@@ -185,6 +185,9 @@ test("a busy set writes its status twice a second, and the last change is not lo
   expect(writes).toBe(8);
   await cache.clock.advance(500);
   expect((await cache.api.client.get(GAMESERVERSETS, "default", "arena")).status?.readyReplicas).toBe(100);
+  writes = 0;
+  await cache.clock.advance(5000);
+  expect(writes).toBe(0);
 });
 
 test("an image that cannot be pulled is reported at once, although the server does not change", async () => {

@@ -182,3 +182,15 @@ test("a recreated set does not inherit the back-off of its predecessor", async (
   await cache.clock.advance(200);
   expect(await servers(cache)).toHaveLength(2);
 });
+
+test("a set scales up at full speed once a quota has accepted a server again", async () => {
+  let error: Error | undefined = statusError("Forbidden", "exceeded quota: games");
+  const cache = await withSet(1, (client) =>
+    withFaults(client, ({ verb }) => (verb === "create" && error ? { type: "refuse", error } : undefined)),
+  );
+  error = undefined;
+  await cache.clock.advance(10_000);
+  await scale(cache, 4);
+  await cache.clock.advance(100);
+  expect(await servers(cache)).toHaveLength(4);
+});
