@@ -52,7 +52,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   gameservers: inside(
     "controllers",
     ["gameserver/{reconciler,refused-pods}", "ports/{port-allocator,port-pool}", "allocation/claim-controller"],
-    ["gameserver/!(decide*)", "ports/*", "allocation/*"],
+    ["gameserver/!(decide*)", "ports/*", "allocation/*", "gameserverset/requests"],
   ),
   "sdk-runs": inside(
     "sdkserver",

@@ -1,7 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { statusError } from "#api/meta/status.ts";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { notFound, statusError } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
@@ -22,7 +23,7 @@ async function allocated(startAfterMs = 0, first = request) {
   const engine = await world.engine();
   await engine.allocate("default", first);
   await clock.advance(startAfterMs);
-  const conditions: { fault?: Fault; readFault?: Fault; sdkSilent?: boolean } = {};
+  const conditions: { fault?: Fault; readFault?: Fault; keyFault?: Fault; sdkSilent?: boolean } = {};
   const calls: string[] = [];
   const annotate = (key: string, value = "true") =>
     api.client.patch(GAMESERVERS, "default", "a", {
@@ -36,8 +37,9 @@ async function allocated(startAfterMs = 0, first = request) {
       if (check && !conditions.sdkSilent) void annotate(SDK_REPLY_ANNOTATION, check);
     },
   });
-  const client = withFaults(api.client, ({ verb }) => {
+  const client = withFaults(api.client, ({ verb, resource }) => {
     calls.push(verb);
+    if (resource === ALLOCATIONKEYS.plural && conditions.keyFault) return conditions.keyFault;
     return conditions.fault ?? (verb === "get" ? conditions.readFault : undefined);
   });
   const controller = createClaimController({ client, informers: { gameServers }, recorder, clock, log, workers: 2 });
@@ -192,6 +194,23 @@ test("a controller that starts after the deadline waits for the outage grace per
   const { stateAfter } = await allocated(60_000);
   expect(await stateAfter(OUTAGE_GRACE_MS - 1000)).toBe("Allocated");
   expect(await stateAfter(2000)).toBe("Shutdown");
+});
+
+test("a controller that starts during a long claim keeps its deadline", async () => {
+  const { stateAfter } = await allocated(20_000, requestOf({ claimTimeoutSeconds: 60 }));
+  expect([await stateAfter(39_000), await stateAfter(2000)]).toEqual(["Allocated", "Shutdown"]);
+});
+
+test.each([
+  [notFound("stadion.dev", "allocationkeys", "key"), "Shutdown"],
+  [statusError("Forbidden", "the role is from an earlier release"), "Shutdown"],
+  [statusError("Conflict", "a repeat has changed the key"), "Allocated"],
+])("if releasing the key fails with %s, the server is %s at its deadline", async (error, state) => {
+  const { conditions, stateAfter } = await allocated(0, requestOf({ ...request.spec, idempotencyKey: "k" }));
+  conditions.keyFault = { type: "refuse", error };
+  expect(await stateAfter(10_000)).toBe(state);
+  conditions.keyFault = undefined;
+  expect(await stateAfter(5000)).toBe("Shutdown");
 });
 
 describe("a repeat of a key, on a replica that has just started", () => {

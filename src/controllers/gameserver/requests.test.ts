@@ -1,8 +1,11 @@
 /** The requests that a server's lifecycle takes, also when a cache is behind. */
 import { describe, expect, onTestFinished, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
+import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type FaultPlan, withFaults } from "#kube/testing/fault-injection.ts";
+import { describeRefusal } from "#rules/gameserver/pod-refusal.ts";
 import { GameServerRig, type RigOptions } from "#tests/controller-harness/gameserver-rig.ts";
 
 const ports = [{ name: "game", containerPort: 7654 }];
@@ -106,6 +109,17 @@ describe("starting", () => {
     expect((await rig.get()).status).toMatchObject({ state: "Scheduled", ports: [{ port: hostPort }] });
   });
 
+  test.each([undefined, statusError("TooManyRequests", "slow down")])(
+    "a Pod is not reported as refused while the API is unreachable or busy (%s)",
+    async (error) => {
+      const { rig, take } = await open(({ verb }) => (verb === "create" ? { type: "refuse", error } : undefined));
+      await rig.create({ ports }, ofSet);
+      await rig.clock.advance(5000);
+      expect(take().filter((request) => request === CREATE_POD).length).toBeGreaterThan(1);
+      expect(describeRefusal(await rig.get())).toBeUndefined();
+    },
+  );
+
   test("a new leader continues with the Pod and port of a Creating server", async () => {
     const { rig, take } = await open(undefined, { running: false });
     const first = rig.start();
@@ -172,4 +186,19 @@ test("a set's server waits for an unrelated Pod with its name, and leaves it alo
   await rig.deletePod();
   await rig.clock.advance(1000);
   expect((await rig.findPod())?.metadata.ownerReferences?.[0]?.kind).toBe("GameServer");
+});
+
+test("a server neither takes the address of an earlier server's Pod with its name, nor deletes it", async () => {
+  const { rig } = await open();
+  await rig.ready({ ports }, ofSet);
+  const patch = { metadata: { finalizers: null } };
+  await rig.api.client.patch(GAMESERVERS, "default", "duel", { type: "merge", patch });
+  await rig.deleteServer();
+  const earlier = await rig.findPod();
+  await rig.create({ ports }, ofSet);
+  await rig.clock.advance(1000);
+  expect(await rig.state()).toBe("Creating");
+  await rig.deleteServer();
+  await rig.clock.advance(1000);
+  expect([await rig.find(), await rig.findPod()]).toEqual([undefined, earlier]);
 });

@@ -146,6 +146,42 @@ describe("PortAllocator", () => {
     expect([...ports.heldBy("a")]).toEqual(both?.slice(0, 1));
   });
 
+  test.each(["allocate", "observe"] as const)("a port that %s takes from a server is free again", (change) => {
+    const ports = allocator(7000, 7001);
+    const { spec } = ports.allocate(server("a", [dynamic, dynamic])).gameServer;
+    ports[change](server("a", spec.ports?.slice(0, 1) ?? []));
+    expect(ports.allocate(server("b", [dynamic])).waitsForNode).toBe(false);
+  });
+
+  test("asking again gives each port of a server the same number from its own range", () => {
+    const ranges = portRanges({ min: 7000, max: 7009 }, parseAdditionalRanges('{"tools":[8000,8001]}'));
+    const ports = new PortAllocator(ranges, { namedRanges: true });
+    const ask = () => hostPorts(ports.allocate(server("a", [dynamic, { ...dynamic, range: "tools" }])).gameServer);
+    const first = ask();
+    expect(ask()).toEqual(first);
+  });
+
+  test.each([
+    ["needs no port", [], {}],
+    ["names an unknown range", [dynamic, { ...dynamic, range: "tools" }], {}],
+    ["needs more ports than the range has", [dynamic, dynamic], {}],
+    ["gets its ports from the cloud", [dynamic], { product: gkeAutopilot }],
+  ])("nothing is reserved for a server that %s", (_, wanted, options) => {
+    const ports = new PortAllocator(portRanges({ min: 7000, max: 7000 }), { namedRanges: true, ...options });
+    expect(ports.reserve(server("a", wanted), "set")).toBeUndefined();
+    expect(ports.allocate(server("b", [dynamic])).waitsForNode).toBe(false);
+  });
+
+  test("cancelling a set's reservations keeps those of another set", () => {
+    const ports = allocator(7000, 7001);
+    const [gone] = ["gone", "other"].map((set) => ports.reserve(server(set, [dynamic]), set)?.spec.ports);
+    ports.cancelAll("gone");
+    expect(["a", "b"].map((name) => ports.reserve(server(name, [dynamic]), "new")?.spec.ports)).toEqual([
+      gone,
+      undefined,
+    ]);
+  });
+
   test("rejects a server with 66,000 ports and reserves none of them", () => {
     const ports = allocator(1, 65_535);
     const many = Array.from({ length: 66_000 }, () => dynamic);
