@@ -43,19 +43,25 @@ export async function drainObjects(context: Context, objects: readonly ObjectAdd
   const drain = new Drain(context, objects);
   const outage = new Outage(context);
   const endsAt = timeoutMs ? clock.monotonic() + timeoutMs : Number.POSITIVE_INFINITY;
-  for (let printed = ""; ; ) {
+  for (let printed = "", hasAwaitedExits = false; ; ) {
     signal.throwIfAborted();
     let remaining: Remaining;
     let ended: readonly GameServer[] | undefined;
     try {
       remaining = await drain.step();
-      if (remaining.isDrained) ended = await drain.endedServers();
+      if (remaining.isDrained) ended = hasAwaitedExits ? [] : await drain.endedServers();
       outage.over();
     } catch (error) {
       await outage.waitToRetry(error);
       continue;
     }
-    if (ended) return awaitEnded(context, ended);
+    if (ended?.length === 0) return;
+    hasAwaitedExits = ended !== undefined;
+    if (ended) {
+      // Another step must follow, because a fleet can return to service meanwhile.
+      await awaitEnded(context, ended);
+      continue;
+    }
     const inUse = describeInUse(remaining.servers);
     const line = inUse ? `Waiting for ${inUse} to finish …` : "Waiting for idle game servers to stop …";
     if (line !== printed) terminal.err(line);

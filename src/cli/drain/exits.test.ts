@@ -2,14 +2,15 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import type { Client } from "#kube/client.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { apiSocket } from "#local/connection.ts";
 import type { ObjectAddress } from "#operations/resources.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
-import { gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { askForState } from "#tests/controller-harness/changes.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { restore } from "#tests/controller-harness/node-changes.ts";
@@ -144,6 +145,47 @@ test("drain waits for a match that a game starts during a save, and fails if the
   expect(await outcomeAfter(5)).toBe("waiting");
   await restore(client, "host");
   expect(await outcomeAfter(1)).toContain("returned to service");
+});
+
+describe("delete --drain, if its fleet returns to service during a save,", () => {
+  const ARENA = [{ resource: FLEETS, namespace: "default", name: "arena" } as unknown as ObjectAddress];
+  const MANIFEST = { ...fleetManifest("arena", 1), metadata: { name: "arena", namespace: "default" } };
+  const scale = (client: Client, replicas: number) =>
+    client.patch(FLEETS, "default", "arena", { type: "merge", patch: { spec: { replicas } } });
+
+  async function untilSave() {
+    const node = await openNode();
+    await node.client.create(FLEETS, MANIFEST);
+    await node.add("saving", "Shutdown");
+    const outcomeAfter = node.follow(drainObjects(node.context, [...ARENA, ...SAVING]));
+    expect(await outcomeAfter(5)).toBe("waiting");
+    return { ...node, outcomeAfter };
+  }
+
+  test("fails after it was scaled up", async () => {
+    const { client, exit, outcomeAfter } = await untilSave();
+    await scale(client, 2);
+    await exit("saving");
+    expect(await outcomeAfter(2)).toContain("was scaled to 2");
+    expect((await client.get(FLEETS, "default", "arena")).spec.replicas).toBe(2);
+  });
+
+  test("notices that after an outage that has outlasted the wait", async () => {
+    const { client, api, outcomeAfter } = await untilSave();
+    api.fault = { type: "refuse" };
+    await scale(client, 2);
+    expect(await outcomeAfter(60)).toBe("waiting");
+    api.fault = undefined;
+    expect(await outcomeAfter(10)).toContain("was scaled to 2");
+  });
+
+  test("fails after it was created again", async () => {
+    const { client, exit, outcomeAfter } = await untilSave();
+    await client.delete(FLEETS, "default", "arena");
+    await client.create(FLEETS, MANIFEST);
+    await exit("saving");
+    expect(await outcomeAfter(2)).toContain("was created again");
+  });
 });
 
 test("the cluster's time comes from a response, and is unknown without one", async () => {
