@@ -1,8 +1,13 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
+import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
 import {
   type AllocationWorld,
   blind,
@@ -15,6 +20,7 @@ import {
   serverOf,
   sharedServer,
 } from "#tests/controller-harness/allocation.ts";
+import type { CallOptions } from "#tests/controller-harness/calls.ts";
 
 describe("allocation with competing writers", () => {
   test("two engines allocate every server exactly once", async () => {
@@ -156,8 +162,22 @@ describe("a request", () => {
     await world.make(serverOf("a"));
     const engine = await world.engine();
     const gone = AbortSignal.abort(new Error("gone"));
-    await expect(engine.allocate("default", requestOf(), { signal: gone })).rejects.toThrow("gone");
+    const result = engine.allocate("default", requestOf(), { signal: gone });
+    await expect(result).rejects.toThrow("gone");
+    await expect(result).rejects.toMatchObject({ outcomeUnknown: false });
     expect((await world.get("a")).status?.state).toBe("Ready");
+  });
+
+  test("waits for the first list of servers", async () => {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"));
+    const gameServers = createInformer(world.api.client, GAMESERVERS, { clock: world.clock, log });
+    const result = (await world.engine(undefined, undefined, { gameServers })).allocate("default", requestOf());
+    await world.settle();
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    void gameServers.run(stop.signal);
+    expect(nameOf(await result)).toBe("a");
   });
 
   test("returns the stored server, and records a Warning for each failed action", async () => {
@@ -193,7 +213,30 @@ describe("a request", () => {
     await world.settle();
     expect(nameOf(await engine.allocate("default", again))).toBe("UnAllocated");
     expect(nameOf(await engine.allocate("default", requestOf()))).toBe("a");
+    expect(world.recorder.events.map(({ type }) => type)).not.toContain("Warning");
   });
+});
+
+test.each<[string, number, GameServerAllocationSpec, CallOptions & { leavesAtMs?: number; serverAtMs?: number }]>([
+  ["finds no server", 1, {}, {}],
+  ["gets a server", 0, { waitSeconds: 1 }, { serverAtMs: 10 }],
+  ["leaves while it waits", 1, { waitSeconds: 1 }, { leavesAtMs: 50 }],
+  ["leaves before it has looked", 0, {}, { signal: AbortSignal.abort() }],
+  ["will come back", 0, {}, { willReturn: true }],
+  ["only joins a world", 0, { exclusiveKey: "castle", selectors: [{ gameServerState: "Allocated" }] }, {}],
+])("a request that %s counts as %i refusals for an adaptive buffer", async (_, count, spec, options) => {
+  const { leavesAtMs, serverAtMs, ...call } = options;
+  const world = await openAllocationWorld();
+  const autoscaler = { metadata: { namespace: "default" }, spec: { behavior: { adaptiveBuffer: {} } } };
+  const addHandler = (handler: InformerHandler<FleetAutoscaler>) => handler.add?.(autoscaler as FleetAutoscaler);
+  const engine = await world.engine(undefined, undefined, { autoscalers: { addHandler } });
+  const caller = new AbortController();
+  if (leavesAtMs) world.clock.after(leavesAtMs, () => caller.abort());
+  if (serverAtMs) world.clock.after(serverAtMs, () => void world.api.client.create(GAMESERVERS, serverOf("a")));
+  engine.allocate("default", requestOf(spec), { signal: caller.signal, ...call }).catch(() => {});
+  await world.clock.advance(500);
+  const { items } = await world.api.client.list(ALLOCATIONDEMANDS);
+  expect(items.flatMap(({ spec }) => spec.refused ?? [])).toHaveLength(count);
 });
 
 describe("packing", () => {
@@ -209,6 +252,15 @@ describe("packing", () => {
     const results = await Promise.all(Array.from({ length: 8 }, () => engine.allocate("default", requestOf())));
     const used = results.map((result) => result.state === "Allocated" && result.gameServer.status?.nodeName);
     expect(used).toEqual(["n3", "n3", "n3", "n3", "n1", "n1", "n1", "n1"]);
+  });
+
+  test("moves to a node that other fleets have filled meanwhile", async () => {
+    const world = await openAllocationWorld();
+    await world.make(...names(40).map((name, each) => serverOf(name, { nodeName: each < 20 ? "n1" : "n2" })));
+    const engine = await world.engine();
+    expect(nameOf(await engine.allocate("default", requestOf()))).toBe("s-000");
+    await world.make(...["x", "y"].map((name) => serverOf(name, { state: "Allocated", nodeName: "n2" }, {})));
+    expect(nameOf(await engine.allocate("default", requestOf()))).toBe("s-020");
   });
 });
 

@@ -17,7 +17,14 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "write/{abandoned-servers,batch,committer,dispatcher,ticket-queue,waiting-tickets}",
       "select/{allocation-cache,selector-watches,world-hosts}",
     ],
-    ["engine", "write/*", "keys/*", "select/!(select.prop)"],
+    [
+      "engine",
+      "write/*",
+      "keys/*",
+      "select/!(select.prop)",
+      "admit/{overload,fairness,lookups}",
+      "matches/local/joins",
+    ],
   ),
   "sdk-writes": inside(
     "sdkserver",
@@ -35,7 +42,12 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   "allocation-keys": inside(
     "allocation",
     ["engine", "keys/{cluster-pin,idempotency-key,one-place,world-key}"],
-    ["engine", "keys/*", "write/*", "route/{cluster-pin,follow-key,pin-overload}", "select/{join-world,seats}"],
+    [
+      ...["engine", "keys/*", "write/*", "route/{cluster-pin,follow-key,pin-overload}", "admit/{overload,fairness}"],
+      "select/{join-world,leaving-nodes,seats,suspect-nodes,version-weights}",
+      "matches/{local/joins,local/join-in-drains,steps/await-load,steps/current-server}",
+      "../controllers/allocation/claim-controller",
+    ],
   ),
   "sdk-sessions": inside(
     "sdkserver",

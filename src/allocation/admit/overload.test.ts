@@ -6,6 +6,7 @@ import { withFaults } from "#kube/testing/fault-injection.ts";
 import { ABANDONED_LABEL } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import {
+  atCall,
   failing,
   nameOf,
   names,
@@ -16,6 +17,7 @@ import {
 import { editServer } from "#tests/controller-harness/matches.ts";
 import type { EngineOptions } from "../engine.ts";
 import { SHUTTING_DOWN } from "../failure.ts";
+import { MERGE_ANNOTATION } from "../select/allocation-cache.ts";
 
 /** An engine whose server updates take `latency.ms`, and callers that disconnect after a timeout. */
 async function slowApi(servers: number, ms: number, options: Partial<EngineOptions> = {}) {
@@ -269,6 +271,88 @@ describe("the abandoned label", () => {
       expect(readMatch(await world.get("a")).isAbandoned).toBe(expected);
     },
   );
+
+  /** The caller leaves during the first update. Later updates fail until `api.isDown` is cleared. */
+  async function leftInOutage() {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"));
+    const caller = new AbortController();
+    const api = { isDown: true };
+    const engine = await world.engine((client) =>
+      withFaults(client, () => (caller.signal.aborted && api.isDown ? { type: "refuse" } : void caller.abort())),
+    );
+    await engine.allocate("default", requestOf(), { signal: caller.signal });
+    await world.clock.advance(100);
+    const isAbandonedAfter = async (ms: number) => {
+      await world.clock.advance(ms);
+      return readMatch(await world.get("a")).isAbandoned;
+    };
+    return { world, api, isAbandonedAfter };
+  }
+
+  test("is set after a short outage, and stays off once a user has removed it", async () => {
+    const { world, api, isAbandonedAfter } = await leftInOutage();
+    api.isDown = false;
+    expect(await isAbandonedAfter(2000)).toBe(true);
+    const patch = { metadata: { labels: { [ABANDONED_LABEL]: null } } };
+    await world.api.client.patch(GAMESERVERS, "default", "a", { type: "merge", patch });
+    expect(await isAbandonedAfter(2000)).toBe(false);
+  });
+
+  test("is not set on a match that began during the outage", async () => {
+    const { world, api, isAbandonedAfter } = await leftInOutage();
+    await editServer(world.api.client, "a", { state: "Ready" });
+    expect(nameOf(await (await world.engine()).allocate("default", requestOf()))).toBe("a");
+    api.isDown = false;
+    expect(await isAbandonedAfter(2000)).toBe(false);
+  });
+
+  test("is not retried for ever", async () => {
+    const { world, api, isAbandonedAfter } = await leftInOutage();
+    await world.clock.advance(600_000);
+    api.isDown = false;
+    expect(await isAbandonedAfter(60_000)).toBe(false);
+  });
+
+  test("is removed by a confirmation, but not by its dry run", async () => {
+    const { world, engine, call, abandoned } = await slowApi(1, 100);
+    await world.until(call(50, false, { idempotencyKey: "k" }));
+    const labelled = [];
+    for (const dryRun of [true, false]) {
+      await world.clock.advance(1000);
+      await world.until(engine.allocate("default", requestOf({ idempotencyKey: "k", confirm: true }), { dryRun }));
+      await world.clock.advance(1000);
+      labelled.push(await abandoned());
+    }
+    expect(labelled).toEqual([1, 0]);
+  });
+
+  test("is not set by a request that ends after its repeat has received the server", async () => {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"));
+    const engine = await world.engine(atCall(3, { type: "delay", until: world.clock.sleep(1000) }));
+    const [caller, keyed] = [new AbortController(), requestOf({ idempotencyKey: "k" })];
+    engine.allocate("default", keyed, { signal: caller.signal }).catch(() => {});
+    await world.settle();
+    caller.abort();
+    await world.make(serverOf("b"));
+    expect(nameOf(await world.until(engine.allocate("default", keyed)))).toBe("a");
+    await world.clock.advance(2000);
+    expect(readMatch(await world.get("a")).isAbandoned).toBe(false);
+  });
+
+  test.each([
+    [5000, 0],
+    [50, 1],
+  ])("needs every caller of a merged write to leave (the second stays %i ms)", async (ms, expected) => {
+    const { world, call, taken, abandoned } = await slowApi(1, 100);
+    await editServer(world.api.client, "s-000", {}, { [MERGE_ANNOTATION]: "true" });
+    await world.settle();
+    const spec = { selectors: [{ gameServerState: "Allocated" }, {}] };
+    await world.until(Promise.all([call(50, false, spec), call(ms, false, spec)]));
+    await world.clock.advance(1000);
+    expect([await taken(), await abandoned()]).toEqual([1, expected]);
+  });
 
   test("is not set when a shutdown aborts a request whose caller is still connected", async () => {
     const { world, engine, abandoned } = await slowApi(1, 100);

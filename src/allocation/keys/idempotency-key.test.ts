@@ -1,7 +1,11 @@
-import { expect, test } from "vitest";
-import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { describe, expect, test } from "vitest";
+import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
+import { ALLOCATIONKEYS, RECLAIMED_ANNOTATION } from "#api/allocation/coordination.ts";
+import { keyRecordName } from "#api/allocation/key-names.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
+import { statusError } from "#api/meta/status.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { readMatch } from "#rules/match/read.ts";
 import {
   type AllocationWorld,
   atCall,
@@ -16,6 +20,7 @@ import {
   sharedServer,
 } from "#tests/controller-harness/allocation.ts";
 import { callFor } from "#tests/controller-harness/calls.ts";
+import { editServer } from "#tests/controller-harness/matches.ts";
 import { Admission, requesterOf } from "../admit/admission.ts";
 import { KeyRecord, keyContext, StaleRecord } from "./key-record.ts";
 
@@ -105,6 +110,86 @@ test("a different request with the same key is a conflict, but an equivalent one
   expect(await send({ b: "2", a: "1" }, { maxCount: 0n })).toMatchObject({ replayed: true });
   await expect(send({ a: "1" })).rejects.toMatchObject({ code: "AlreadyExists", status: { code: 409 } });
   expect(await usedRooms(world)).toEqual([1n]);
+});
+
+test("a repeat that is refused leaves the key its server, as it was allocated", async () => {
+  const world = await openAllocationWorld();
+  await world.make(sharedServer("a", 9n));
+  const engine = await world.engine();
+  await engine.allocate("default", keyedRoom);
+  await engine.allocate("default", roomRequest());
+  await expect(engine.allocate("default", roomRequest({ ...keyedRoom.spec, excludeServers: ["a"] }))).rejects.toThrow(
+    "use a new key",
+  );
+  expect(await engine.allocate("default", keyedRoom)).toMatchObject({
+    replayed: true,
+    gameServer: { status: { counters: { rooms: { count: 1n } } } },
+  });
+});
+
+test("a request whose key cannot be recorded is refused for certain", async () => {
+  const world = await sharedWorld();
+  const engine = await world.engine(atCall(1, { type: "refuse", error: statusError("Forbidden", "no") }));
+  await expect(engine.allocate("default", keyedRoom)).rejects.toMatchObject({ outcomeUnknown: false });
+});
+
+test("a repeat ends the limit on its server's load, unless it waits for the load too", async () => {
+  const world = await openAllocationWorld();
+  await world.make(serverOf("a"));
+  const engine = await world.engine();
+  const isLimited = [];
+  for (const loadSeconds of [30, 30, undefined]) {
+    await engine.allocate("default", requestOf({ ...keyed.spec, loadSeconds }));
+    isLimited.push(readMatch(await world.get("a")).pendingLoad !== undefined);
+  }
+  expect(isLimited).toEqual([true, true, false]);
+});
+
+describe("a repeat of a request whose claim is overdue", () => {
+  const claiming = requestOf({ ...keyed.spec, claimTimeoutSeconds: 10 });
+
+  async function overdue(isStored = true) {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"), serverOf("b"));
+    const first = await world.engine(isStored ? undefined : atCall(3, { type: "delay", until: new Promise(() => {}) }));
+    void first.allocate("default", claiming);
+    await world.clock.advance(10_000);
+    /** As the claim controller does. */
+    const reclaim = async () => {
+      const patch = {
+        metadata: { annotations: { [RECLAIMED_ANNOTATION]: (await world.get("a")).metadata.uid ?? "" } },
+      };
+      const name = keyRecordName("server", "match-1");
+      await world.api.client.patch(ALLOCATIONKEYS, "default", name, { type: "merge", patch });
+      await change(world, "a", { state: "Shutdown" });
+    };
+    return { world, reclaim, check: () => editServer(world.api.client, "a", {}, { [SDK_CHECK_ANNOTATION]: "1" }) };
+  }
+
+  test("gets a new server if the claim times out between its reads of the record and the server", async () => {
+    const { world, reclaim } = await overdue();
+    const engine = await world.engine((client) =>
+      withFaults(client, ({ verb, name }) =>
+        verb === "get" && name === "a" ? { type: "delay", until: reclaim() } : undefined,
+      ),
+    );
+    expect(nameOf(await world.until(engine.allocate("default", claiming)))).toBe("b");
+  });
+
+  test("waits for the controller's check, even if the result was never stored", async () => {
+    const { world, reclaim, check } = await overdue(false);
+    await check();
+    world.clock.after(200, () => void reclaim());
+    expect(nameOf(await world.until((await world.engine()).allocate("default", claiming)))).toBe("b");
+  });
+
+  test("gets its server if that check does not end", async () => {
+    const { world, check } = await overdue();
+    await check();
+    const result = (await world.engine()).allocate("default", claiming).then(nameOf);
+    await world.clock.advance(5000);
+    expect(await Promise.race([result, "still waiting"])).toBe("a");
+  });
 });
 
 test("a request that found no server does not use up its key", async () => {

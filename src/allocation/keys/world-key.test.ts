@@ -142,6 +142,44 @@ test("a replica whose watch has stalled joins the world, and opens it again afte
   expect(await players()).toEqual([["p3"]]);
 });
 
+/** A replica whose watch delivers one event a second. */
+const lateReplica = ({ world }: Opened) =>
+  world.engine(undefined, (client) => ({
+    ...client,
+    watch: async (...request) => {
+      const batches = await client.watch(...request);
+      return (async function* () {
+        for await (const batch of batches)
+          for (const event of batch) yield await world.clock.sleep(1000).then(() => [event]);
+      })();
+    },
+  }));
+
+test("a replica that has not seen the world's server yet waits for it", async () => {
+  const it = await open([]);
+  const late = await lateReplica(it);
+  await it.world.make(lobby("a"));
+  await it.join("p1");
+  expect(await it.send(late, "p2")).toBe("a");
+});
+
+test("a replica that sees a world's earlier server end does not open the world beside its new one", async () => {
+  const it = await open([lobby("a", 1n), lobby("c")]);
+  const late = await lateReplica(it);
+  await it.join("p1");
+  await removeServer(it.world, "a");
+  await it.world.make(lobby("b"));
+  expect(await it.join("p2")).toBe("b");
+  expect(await it.send(late, "p3", { waitSeconds: 20 })).toBe("b");
+});
+
+test("a world is not called full because of an opening that then fails", async () => {
+  const { world } = await open([lobby("a", 1n)]);
+  const engine = await world.engine(atCall(2, { type: "refuse", error: statusError("Invalid", "no") }));
+  const results = ["p1", "p2"].map((each) => engine.allocate("default", joining(each)).then(outcomeOf, () => "failed"));
+  expect((await world.until(Promise.all(results)))[1]).toBe("a");
+});
+
 test.each([1, 2])("a replica that stalls before write %i joins the server that another has taken", async (call) => {
   const { world, join, players } = await open();
   const gate = Promise.withResolvers<void>();
@@ -309,6 +347,13 @@ describe("with merged writes", () => {
     expect(await players()).toEqual([names(10)]);
   });
 
+  test("requests with conflicting labels are written separately", async () => {
+    const { world, engine, calls } = await open(merging());
+    const send = (party: string) => engine.allocate("default", joining(party, { metadata: { labels: { party } } }));
+    await world.until(Promise.all(["p1", "p2"].map(send)));
+    expect(calls.filter((call) => call === "update gameservers")).toHaveLength(2);
+  });
+
   test("requests that followed an opening which lost go to the winner's server", async () => {
     const { world, send, players } = await open(merging());
     const stalled = await world.engine(undefined, blind);
@@ -347,6 +392,15 @@ describe("waiting", () => {
     await change(it.world, "a", { lists: { players: { capacity: 2n, values: ["p1"] } } });
     expect(nameOf(await single)).toBe("a");
     expect(outcomeOf(await it.world.until(party))).toBe("WORLD_FULL");
+  });
+
+  test("a waiter that cannot open its world is no demand, and joins when another opens it", async () => {
+    const it = await open();
+    const selectors = [{ matchLabels: FLEET, gameServerState: "Allocated" }];
+    const waiting = it.engine.allocate("default", joining("p2", { selectors, waitSeconds: 20 }));
+    expect(await demandOf(it)).toEqual([]);
+    await it.join("p1");
+    expect(nameOf(await waiting)).toBe("a");
   });
 
   test("a waiter becomes demand when its world's server ends, and opens the world once that is gone", async () => {

@@ -84,3 +84,47 @@ test("the index has the newest version of each server once, except while it is b
     { numRuns: 500 },
   );
 });
+
+const nodeName = fc.constantFrom("node-1", "node-2");
+const nodeEvent = fc.oneof(
+  fc.record({ type: fc.constant("see" as const), uid, nodeName }),
+  fc.record({ type: fc.constant("delete" as const), uid }),
+  fc.record({ type: fc.constant("toggle" as const), nodeName }),
+);
+
+test("the matches on terminating nodes follow their servers and nodes, and stay in their namespace", () => {
+  fc.assert(
+    fc.property(fc.array(nodeEvent, { minLength: 8, maxLength: 20 }), (events) => {
+      const terminating = new Set<string | undefined>();
+      const isTerminating = ({ status }: GameServer) => terminating.has(status?.nodeName);
+      const visited = new Set<GameServer>();
+      const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }), (server) => {
+        visited.add(server);
+        return isTerminating(server) ? ELIGIBILITY.nodeTerminating : ELIGIBILITY.normal;
+      });
+      const servers = new Map<string, GameServer>();
+      for (const [version, event] of events.entries()) {
+        if (event.type === "toggle") {
+          if (!terminating.delete(event.nodeName)) terminating.add(event.nodeName);
+          visited.clear();
+          cache.nodeChanged(event.nodeName);
+          // A server that the node kept after its deletion would never be freed.
+          expect(visited).toEqual(
+            new Set(servers.values().filter(({ status }) => status?.nodeName === event.nodeName)),
+          );
+        } else if (event.type === "see") {
+          const metadata = { namespace: "default", uid: event.uid, resourceVersion: `${version}` };
+          const server = { ...serverOf(event.uid, { state: "Allocated", nodeName: event.nodeName }), metadata };
+          servers.set(event.uid, server);
+          cache.observe(server);
+        } else {
+          servers.delete(event.uid);
+          cache.delete({ ...serverOf(event.uid), metadata: { uid: event.uid } });
+        }
+      }
+      expect(new Set(cache.peersIn("default").terminating())).toEqual(new Set(servers.values().filter(isTerminating)));
+      expect([...cache.peersIn("other").terminating(), ...cache.serversIn("other")]).toEqual([]);
+    }),
+    { numRuns: 30 },
+  );
+});

@@ -1,11 +1,12 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { openSqliteStore } from "#cluster/store/sqlite-store.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
+import { ALLOCATION_WRITES_ANNOTATION } from "#rules/match/keys.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import {
@@ -82,6 +83,31 @@ describe("a request is not refused while a matching server is available", () => 
     expect(nameOf(await engine.allocate("default", requestOf()))).toBe("s-007");
   });
 
+  test.each<[string, Fault]>([
+    ["conflicts", { type: "conflict" }],
+    ["is throttled", refusal("TooManyRequests", "slow down")],
+  ])("when every update of the best server %s", async (_, fault) => {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"), serverOf("b"));
+    const engine = await world.engine((client) =>
+      withFaults(client, ({ verb, name }) => (verb === "update" && name === "a" ? fault : undefined)),
+    );
+    expect(nameOf(await world.until(engine.allocate("default", requestOf(), { timeoutMs: 1000 })))).toBe("b");
+  });
+
+  test("when the best server's updates time out, and an earlier request has failed on it", async () => {
+    const world = await openAllocationWorld();
+    await world.make(serverOf("a"), serverOf("b"), serverOf("c"));
+    let fault: Fault | undefined = refusal("Timeout", "too slow");
+    const engine = await world.engine((client) => withFaults(client, ({ name }) => (name === "a" ? fault : undefined)));
+    const send = () => world.until(engine.allocate("default", requestOf(), { timeoutMs: 200 }).then(nameOf));
+    await expect(send()).rejects.toMatchObject({ outcomeUnknown: true });
+    expect(await send()).toBe("b");
+    fault = undefined;
+    await world.clock.advance(600_000);
+    expect(await send()).toBe("a");
+  });
+
   test("when another request holds the server and then fails", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));
@@ -127,6 +153,42 @@ test.each(["lose-response", "refuse"] as const)(
     expect(roomsOf(await world.get("a"))).toBe(2n);
   },
 );
+
+test("an increment whose response is lost is not repeated if many other replicas have written since", async () => {
+  const world = await openAllocationWorld();
+  await world.make(sharedServer("a", 10n));
+  const patch = {
+    metadata: { annotations: { [ALLOCATION_WRITES_ANNOTATION]: `${names(99).map((id) => `${id}.1`)}` } },
+  };
+  const overwrite = () => world.api.client.patch(GAMESERVERS, "default", "a", { type: "merge", patch });
+  const engine = await world.engine(
+    (client) =>
+      withFaults(failing({ type: "lose-response" })(client), ({ verb }) =>
+        verb === "get" ? { type: "delay", until: overwrite() } : undefined,
+      ),
+    blind,
+  );
+  await expect(world.until(engine.allocate("default", roomRequest()))).rejects.toMatchObject({ outcomeUnknown: true });
+  expect(roomsOf(await world.get("a"))).toBe(1n);
+});
+
+test("a request fails at once if the allocator may not update servers", async () => {
+  const world = await openAllocationWorld();
+  await world.make(serverOf("a"), serverOf("b"));
+  const engine = await world.engine(failing(refusal("Forbidden", 'User "x" cannot update resource "gameservers"')));
+  await expect(engine.allocate("default", requestOf())).rejects.toMatchObject({ cause: { code: "Forbidden" } });
+});
+
+test("an unexpected error after a write ends its request as unknown, and does not block the server", async () => {
+  const world = await openAllocationWorld();
+  await world.make(sharedServer("a", 10n));
+  const engine = await world.engine();
+  vi.spyOn(world.recorder, "event").mockImplementationOnce(() => {
+    throw new Error("bug");
+  });
+  await expect(engine.allocate("default", roomRequest())).rejects.toMatchObject({ outcomeUnknown: true });
+  expect(nameOf(await engine.allocate("default", roomRequest()))).toBe("a");
+});
 
 test.each([
   ["Timeout", "too slow", true],

@@ -1,10 +1,13 @@
-import { expect, test } from "vitest";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { expect, onTestFinished, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import {
+  type AllocationWorld,
   change,
   failing,
   nameOf,
@@ -15,8 +18,15 @@ import {
   serverOf,
   sharedServer,
 } from "#tests/controller-harness/allocation.ts";
+import { SHUTTING_DOWN } from "../failure.ts";
 
 const waiting = requestOf({ waitSeconds: 20 });
+
+async function demandIn({ clock, api }: AllocationWorld): Promise<number[]> {
+  await clock.advance(100);
+  const { items } = await api.client.list(ALLOCATIONDEMANDS);
+  return items.flatMap(({ spec }) => spec.requests.map(({ count }) => count));
+}
 
 test("requests are served in arrival order, across selectors, keys and conflicts", async () => {
   const world = await openAllocationWorld();
@@ -63,23 +73,84 @@ test("a request with the maximum waitSeconds is served when an Allocated server 
 test("an aborted waiting request takes no server, and is removed from the AllocationDemand", async () => {
   const world = await openAllocationWorld();
   const engine = await world.engine();
-  const demand = async () => {
-    await world.clock.advance(100);
-    return (await world.api.client.list(ALLOCATIONDEMANDS)).items.flatMap(({ spec }) =>
-      spec.requests.map(({ count }) => count),
-    );
-  };
   const caller = new AbortController();
   const leaves = engine.allocate("default", waiting, { signal: caller.signal });
   const stays = engine.allocate("default", waiting);
-  expect(await demand()).toEqual([2]);
+  expect(await demandIn(world)).toEqual([2]);
   caller.abort(new Error("left"));
   await expect(leaves).rejects.toThrow("left");
-  expect(await demand()).toEqual([1]);
+  expect(await demandIn(world)).toEqual([1]);
   await world.make(serverOf("a"), serverOf("b"));
   expect(nameOf(await stays)).toBe("a");
   expect((await world.get("b")).status?.state).toBe("Ready");
-  expect(await demand()).toEqual([]);
+  expect(await demandIn(world)).toEqual([]);
+});
+
+test("a request whose server is taken first becomes demand, and waits for the next", async () => {
+  const world = await openAllocationWorld();
+  await world.make(serverOf("a"));
+  const engine = await world.engine(failing({ type: "delay", until: world.clock.sleep(10) }));
+  const result = engine.allocate("default", waiting);
+  await change(world, "a", { state: "Allocated" });
+  expect(await demandIn(world)).toEqual([1]);
+  await world.make(serverOf("b"));
+  expect(nameOf(await result)).toBe("b");
+});
+
+test("a request that has waited gets its server although a shutdown begins during the write", async () => {
+  const world = await openAllocationWorld();
+  const engine = await world.engine(failing({ type: "delay", until: world.clock.sleep(100) }));
+  const stop = new AbortController();
+  const result = engine.allocate("default", waiting, { signal: stop.signal });
+  await world.make(serverOf("a"));
+  stop.abort(SHUTTING_DOWN);
+  expect(nameOf(await world.until(result))).toBe("a");
+});
+
+test("a keyed request goes on to wait if there is no time to look for an earlier result", async () => {
+  const world = await openAllocationWorld();
+  const engine = await world.engine((client) =>
+    withFaults(client, ({ verb }) => (verb === "get" ? { type: "delay", until: new Promise(() => {}) } : undefined)),
+  );
+  const results = names(20).map((idempotencyKey) =>
+    engine.allocate("default", requestOf({ waitSeconds: 1, idempotencyKey }), { timeoutMs: 1000 }).then(nameOf, String),
+  );
+  await world.clock.advance(900);
+  await world.make(serverOf("a"));
+  expect(await Promise.race(results)).toBe("a");
+});
+
+test("a waiting request is served when one of many dead servers turns out to be running", async () => {
+  const world = await openAllocationWorld();
+  await world.make(...names(40).map((name) => serverOf(name)));
+  let running = "";
+  const living = {
+    reportedOrTimedOut: async () => {},
+    isLiving: ({ metadata }: GameServer) => metadata.name === running,
+  };
+  const result = (await world.engine(undefined, undefined, { living })).allocate("default", waiting).then(nameOf);
+  await world.clock.advance(2000);
+  running = "s-039";
+  await world.clock.advance(1000);
+  expect(await Promise.race([result, "still waiting"])).toBe("s-039");
+});
+
+test("requests that have waited are not kept in memory", async () => {
+  const world = await openAllocationWorld();
+  const engine = await world.engine();
+  const { signal } = new AbortController();
+  const kept = [{}, { idempotencyKey: "k" }, { exclusiveKey: "castle" }].map((spec, at) => {
+    const request = requestOf({ ...spec, waitSeconds: 1, selectors: [{ matchLabels: { match: `${at}` } }] });
+    void engine.allocate("default", request, { signal });
+    return new WeakRef(request.spec ?? {});
+  });
+  await world.clock.advance(2000);
+  setFlagsFromString("--expose-gc");
+  onTestFinished(() => setFlagsFromString("--no-expose-gc"));
+  runInNewContext("gc()");
+  expect(kept.map((each) => each.deref())).toEqual([undefined, undefined, undefined]);
+  // The engine and the signal must outlive the collection.
+  expect(nameOf(await engine.allocate("default", requestOf(), { signal }))).toBe("UnAllocated");
 });
 
 test.each((["refuse", "lose-response"] as const).flatMap((type) => [1, 2, 3].map((write) => ({ type, write }))))(
