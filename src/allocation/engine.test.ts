@@ -228,7 +228,10 @@ test.each<[string, number, GameServerAllocationSpec, CallOptions & { leavesAtMs?
   const { leavesAtMs, serverAtMs, ...call } = options;
   const world = await openAllocationWorld();
   const autoscaler = { metadata: { namespace: "default" }, spec: { behavior: { adaptiveBuffer: {} } } };
-  const addHandler = (handler: InformerHandler<FleetAutoscaler>) => handler.add?.(autoscaler as FleetAutoscaler);
+  const addHandler = (handler: InformerHandler<FleetAutoscaler>) => {
+    handler.add?.(autoscaler as FleetAutoscaler);
+    return () => {};
+  };
   const engine = await world.engine(undefined, undefined, { autoscalers: { addHandler } });
   const caller = new AbortController();
   if (leavesAtMs) world.clock.after(leavesAtMs, () => caller.abort());

@@ -24,6 +24,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "select/!(select.prop)",
       "admit/{overload,fairness,lookups}",
       "matches/local/joins",
+      "route/multi-cluster",
     ],
   ),
   "sdk-writes": inside(

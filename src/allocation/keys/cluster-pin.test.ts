@@ -38,7 +38,7 @@ test.each([0, 2, 3, 4])("a key does not move while another request uses it (lost
 test("a request that returns to a cluster keeps the key there after the others have left", async () => {
   const { sender, stored } = await open();
   const [first, second] = [sender(), sender()];
-  for (const each of [first, second]) await each.acquire("near");
+  for (const each of [second, first]) await each.acquire("near");
   first.pin.leave();
   await first.acquire("near");
   second.pin.leave();

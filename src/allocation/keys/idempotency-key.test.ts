@@ -145,6 +145,16 @@ test("a repeat ends the limit on its server's load, unless it waits for the load
   expect(isLimited).toEqual([true, true, false]);
 });
 
+test("a repeat that waits for the load gets another server if the first has crashed", async () => {
+  const world = await openAllocationWorld();
+  await world.make(serverOf("a"), serverOf("b"));
+  const engine = await world.engine();
+  const loading = requestOf({ ...keyed.spec, loadSeconds: 30 });
+  await engine.allocate("default", loading);
+  await change(world, "a", { state: "Unhealthy" });
+  expect(nameOf(await engine.allocate("default", loading))).toBe("b");
+});
+
 describe("a repeat of a request whose claim is overdue", () => {
   const claiming = requestOf({ ...keyed.spec, claimTimeoutSeconds: 10 });
 

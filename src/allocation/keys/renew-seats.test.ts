@@ -175,3 +175,18 @@ test("a late replacement gets the running match, although a no-show's seat has b
   await leaveOnly(["ana", ...names(7)], 1);
   expect(await retry(matchCall("2"), { excludeServers: ["crashed"] })).toMatchObject({ gameServerName: name });
 });
+
+test("a later call holds seats again on a replacement that was never delivered", async () => {
+  const { allocate, replica, edit, world } = await openMatches(lobbyServer("a"), lobbyServer("b"));
+  await allocate({ ...SEATS, ...MATCH }, matchCall("1"));
+  const replacement = { ...SEATS, ...MATCH, excludeServers: ["a"] };
+  const dying = await replica();
+  let writes = 0;
+  dying.faults.plan = ({ verb, name }) =>
+    verb === "update" && name === "b" && ++writes > 1 ? { type: "delay", until: new Promise(() => {}) } : undefined;
+  dying.start.allocate(replacement, matchCall("2")).catch(() => {});
+  await world.clock.advance(100);
+  await edit("b", ...withoutHolds([], 2));
+  expect(await allocate(replacement, matchCall("3"))).toMatchObject({ gameServerName: "b" });
+  expect(readMatch(await world.get("b")).holds).toMatchObject([{ values: ["ana", "ben"] }]);
+});

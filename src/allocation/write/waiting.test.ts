@@ -128,11 +128,15 @@ test("a waiting request is served when one of many dead servers turns out to be 
     reportedOrTimedOut: async () => {},
     isLiving: ({ metadata }: GameServer) => metadata.name === running,
   };
-  const result = (await world.engine(undefined, undefined, { living })).allocate("default", waiting).then(nameOf);
+  const engine = await world.engine(undefined, undefined, { living });
+  await world.settle();
+  const timers = world.clock.pending;
+  const result = engine.allocate("default", waiting).then(nameOf);
   await world.clock.advance(2000);
   running = "s-039";
   await world.clock.advance(1000);
   expect(await Promise.race([result, "still waiting"])).toBe("s-039");
+  expect(world.clock.pending).toBe(timers);
 });
 
 test("requests that have waited are not kept in memory", async () => {
