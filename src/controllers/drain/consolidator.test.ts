@@ -208,6 +208,13 @@ describe("without other controllers", () => {
     ["the other occupied node is tainted", ({ client }) => taint(client, "node-1", "dedicated")],
     ["the other occupied node is cordoned", ({ client }) => cordon(client, "node-1")],
     ["a Pod cannot be scheduled", addUnschedulablePod],
+    [
+      "a server is moving off a leaving node",
+      ({ client }) => {
+        const patch = { metadata: { annotations: { "stadion.dev/replace": "NodeLeaving" } } };
+        return client.patch(GAMESERVERS, "default", "x", { type: "merge", patch });
+      },
+    ],
   ])("a node is not vacated if %s", async (_, change, options = []) => {
     const cluster = await open(...options);
     await change(cluster);

@@ -133,7 +133,9 @@ test("an idle server that stops cleanly with its node leaves no record", async (
   end("match", { reason: "NodeLost", exitCode: 0, inMatch: true });
   end("lost", { reason: "NodeLost" });
   await clock.advance(1000);
-  expect(names()).toEqual(["match", "lost"]);
+  end("hung", { reason: "HealthTimeout", exitCode: 143, signal: "SIGTERM" });
+  await clock.advance(1000);
+  expect(names()).toEqual(["match", "lost", "hung"]);
 });
 
 test("a game that is killed after every match costs few writes, and does not hide a crash during a save", async () => {
@@ -201,8 +203,8 @@ test("a run whose server goes on leaves no record, which would say that the serv
   expect(names()).toEqual(["gone"]);
 });
 
-test("a failed match gets its record, with the game's output and its fleet's label, during a crash loop", async () => {
-  const { clock, api, end } = start();
+test("during a crash loop, a failed match gets its record at once, and the last crash within a minute", async () => {
+  const { clock, api, end, names } = start();
   for (let server = 0; server < 30; server++) {
     end(`loop-${server}`);
     await clock.advance(100);
@@ -213,4 +215,6 @@ test("a failed match gets its record, with the game's output and its fleet's lab
     metadata: { labels: { "agones.dev/fleet": "arena" } },
     spec: { gameServerName: "match", output: "secret" },
   });
+  await clock.advance(60_000);
+  expect(names()).toContain("loop-29");
 });

@@ -120,6 +120,14 @@ describe("a restart", () => {
     expect([await stateAfter("a", 4000), await stateAfter("a", 7000)]).toEqual(["Scheduled", "Shutdown"]);
   });
 
+  test("gets its whole time if the cache missed the run before it", async () => {
+    const { clock, restart, reset, stateAfter } = await open();
+    await restart("a");
+    await clock.advance(9000);
+    await reset("a");
+    expect(await stateAfter("a", 9000)).toBe("Scheduled");
+  });
+
   test("is not ended if its SDK server still holds the Ready call", async () => {
     const { clock, restart, become, stateAfter } = await open();
     await restart("a");
@@ -144,9 +152,14 @@ describe("a restart", () => {
 });
 
 describe("a pause of reuse", () => {
-  test("begins with a slow restart, and covers the matches that are running but no idle server", async () => {
-    const { isReused, start, restart, become, stateAfter, get } = await open();
-    expect(await isReused("match")).toBe(true);
+  test("begins with a slow restart, and covers running matches, but no idle or starting server", async () => {
+    const { clock, create, start, restart, become, allocate, stateAfter, get } = await open();
+    await restart("match");
+    await become("match", "Ready");
+    await allocate("match");
+    await create("starting");
+    await clock.advance(600_000);
+    expect(whyLastRun(await get("match"))).toBeUndefined();
     await start("new");
     await restart("restarted");
     await become("restarted", "Ready");
@@ -154,6 +167,7 @@ describe("a pause of reuse", () => {
     await stateAfter("slow", 10_000);
     const servers = await Promise.all(["match", "new", "restarted"].map(get));
     expect(servers.map(whyLastRun)).toEqual([expect.stringContaining("SlowRestart"), undefined, undefined]);
+    expect(await stateAfter("starting", 1000)).toBe("Scheduled");
   });
 
   test.each<[string, boolean, (server: GameServer) => GameServer, "start" | "restart"]>([
