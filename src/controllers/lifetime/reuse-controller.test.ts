@@ -99,6 +99,14 @@ describe("a restart", () => {
     expect(storedEndReason(await get("s0"))).toBe("SlowRestart");
   });
 
+  test("may take longer than the minimum if the controller has seen no first start", async () => {
+    const { create, allocate, reset, stateAfter } = await open();
+    await create("a", (server) => withState(server, "Ready"));
+    await allocate("a");
+    await reset("a");
+    expect([await stateAfter("a", 30_000), await stateAfter("a", 35_000)]).toEqual(["Scheduled", "Shutdown"]);
+  });
+
   test("gets no extra time because a new Pod waited for its image", async () => {
     const { clock, create, addPod, become, allocate, reset, stateAfter } = await open();
     await create("a");
@@ -136,14 +144,28 @@ describe("a restart", () => {
     expect(await stateAfter("a", 60_000)).toBe("RequestReady");
   });
 
-  test.each([
-    ["the controller saw", true, 15_000, 25_000],
-    ["may have been undone by an etcd restore", false, 85_000, 95_000],
-  ])("that %s ends without a reply from its SDK server", async (_, isSeen, keptMs, endedMs) => {
-    const { clock, start, restart, create, get } = await open();
-    await start("quick");
-    if (isSeen) await restart("a");
-    else await create("a", (server) => transition(server, { type: "Reset", now: clock.now() }));
+  test.each<[string, number, number, (rig: Rig) => Promise<unknown>]>([
+    ["the controller saw", 15_000, 25_000, ({ restart }) => restart("a")],
+    [
+      "began before the controller started",
+      85_000,
+      95_000,
+      ({ create, clock }) => create("a", (server) => transition(server, { type: "Reset", now: clock.now() })),
+    ],
+    [
+      "an etcd restore has brought back during a match",
+      85_000,
+      95_000,
+      async ({ restart, become }) => {
+        await restart("a");
+        for (const state of ["Ready", "Allocated", "Scheduled"] as const) await become("a", state);
+      },
+    ],
+  ])("that %s waits over %i ms for a reply from its SDK server", async (_, keptMs, endedMs, begin) => {
+    const rig = await open();
+    const { clock, get } = rig;
+    await rig.start("quick");
+    await begin(rig);
     await clock.advance(keptMs);
     expect((await get("a")).status?.state).toBe("Scheduled");
     await clock.advance(endedMs - keptMs);
