@@ -6,7 +6,7 @@ import { RESCHEDULE_MS } from "../fleet/decide-health.ts";
 import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
 import { makesRoom, ReplacementHold } from "./making-room.ts";
 
-const NO_ROOM = { startProblems: [{ reason: "ServersUnschedulable" }] } as GameServerSetStatus;
+const NO_ROOM: GameServerSetStatus = { startProblems: [{ reason: "ServersUnschedulable", detail: "no room" }] };
 
 test.each([
   ["waits for room", ["old"], { reason: "RollingOut" }, NO_ROOM],
