@@ -61,6 +61,19 @@ export const withoutHolds = (values: readonly string[], expired: number): [GameS
   { "stadion.dev/held-seats": null, "stadion.dev/expired-seats": String(expired) },
 ];
 
+/** For `replica`: its watches deliver each batch of events this late. */
+export const lagging =
+  (clock: Clock, ms: number) =>
+  (client: Client): Client => ({
+    ...client,
+    watch: async (type, options) => {
+      const batches = await client.watch(type, options);
+      return (async function* () {
+        for await (const batch of batches) yield await clock.sleep(ms, options?.signal).then(() => batch);
+      })();
+    },
+  });
+
 export const LOADED = { "agones.dev/sdk-loaded": "true" };
 
 /** A request that prefers a running server. */

@@ -80,7 +80,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   matches: inside(
     "allocation",
     ["matches/local/{ends,fresh-reads,joins,match-index,matches}", "matches/steps/{current-server,match-servers}"],
-    ["matches/local/*", "matches/steps/*"],
+    ["matches/local/*", "matches/steps/*", "matches/wire", "serve/join-routes"],
   ),
   drains: inside(
     "controllers",

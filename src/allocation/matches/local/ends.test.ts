@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { MAX_MATCH_ID_LENGTH } from "#api/allocation/limits.ts";
 import { MAX_HOLD_MS } from "#rules/match/decide-match.ts";
 import { matchMetadata } from "#rules/match/names.ts";
 import { withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
@@ -55,10 +56,13 @@ test("a server that has gone on has completed the matches that no replica rememb
   await world.pass(1000);
   const third = await allocate();
   expect(third.gameServerName).toBe(first.gameServerName);
-  const { check, get } = await replica();
+  const { check, get, call } = await replica();
   const ends = [first, second].map((match) => ({ ...match, outcome: "Completed" }));
   expect(await check(first, second, third)).toMatchObject({ ended: ends, missing: [] });
   expect(await get(first)).toMatchObject({ ...first, outcome: "Completed" });
+  expect(await call("getMatch", { ...first, fleet: "arena" })).toMatchObject({ outcome: "Completed" });
+  for (const other of [{ fleet: "duel" }, { matchUid: first.matchUid.replace(/\/.*/, "/t1") }])
+    await expect(call("getMatch", { ...first, ...other })).rejects.toThrow("MATCH_NOT_FOUND");
 });
 
 test("a reset waits a moment, in case its game called Shutdown because its Pod was deleted", async () => {
@@ -154,6 +158,18 @@ test("a match without a stored UID is followed by the one that a list gives it",
       expect(await each(match)).toMatchObject({ endCause: "Crashed", outcome: "Failed" });
     await world.pass(2000);
   }
+});
+
+test.each([
+  [MAX_MATCH_ID_LENGTH, MAX_MATCH_ID_LENGTH],
+  [MAX_MATCH_ID_LENGTH + 1, 0],
+])("the end of an ID of %i characters repeats %i of them, and answers to no other ID", async (length, repeated) => {
+  const { allocate, call, edit } = await openMatches("a");
+  const { metadata } = await allocate({ idempotencyKey: "k", metadata: matchMetadata({}, {}, "x".repeat(length)) });
+  const matchUid = metadata?.annotations?.["stadion.dev/match-id"] ?? "";
+  await edit("a", { state: "Ready" });
+  expect((await call("checkMatches", { matches: { [matchUid]: "a" } })).ended[0]?.matchId).toHaveLength(repeated);
+  await expect(call("getMatch", { gameServerName: "a", matchUid, matchId: "y" })).rejects.toThrow("MATCH_NOT_FOUND");
 });
 
 const named = (count: number) => ({

@@ -8,7 +8,7 @@ import { readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { currentAllocation, hasUnseenAllocation } from "#rules/match/write-ids.ts";
 import { blind, change, names, removeServer, serverOf } from "#tests/controller-harness/allocation.ts";
-import { JOIN, LOADED, lobbyServer, openMatches, withoutHolds } from "#tests/controller-harness/matches.ts";
+import { JOIN, LOADED, lagging, lobbyServer, openMatches, withoutHolds } from "#tests/controller-harness/matches.ts";
 import { cordon, SPOT_TAINT, taint } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";
 
@@ -45,7 +45,7 @@ describe("a party", () => {
         ...result,
         state: "Running",
         address: "10.0.0.1",
-        lists: { players: { count: at + 1 } },
+        lists: { players: { count: at + 1, values: expect.arrayContaining([`p${at}`]) } },
       });
     for (const name of [{ world: "castle" }, { matchId: "visit" }])
       expect(await call("joinMatch", { ...name, ...ANA, holdSeconds: 5 })).toMatchObject({ gameServerName: "b" });
@@ -190,7 +190,28 @@ describe("a refusal", () => {
     expect(await seated()).toEqual(["ana"]);
     await world.make(lobbyServer("new"));
     await allocate({ matchId: "m-2" });
-    await expect(stalled.call("joinMatch", { matchId: "m-2", ...ANA })).rejects.toThrow("UNAVAILABLE");
+    await expect(stalled.call("joinMatch", { matchId: "m-2", ...ANA })).rejects.toThrow(/^UNAVAILABLE: .*cache/);
+    expect(stalled.requests.length).toBeLessThan(50);
+  });
+
+  test("is not given for a new server that the cache shows a moment later", async () => {
+    const { begin, clock, replica, world } = await open(lobbyServer("a"));
+    await begin({ matchId: "other" });
+    const { call } = await replica(lagging(clock, 200));
+    await world.make(lobbyServer("new"));
+    await begin();
+    expect(await call("joinMatch", { ...match, ...ANA })).toMatchObject({ gameServerName: "new" });
+  });
+
+  test.each(["ended", "replaced"])("is not given for an ID that goes on after the cache saw it %s", async (how) => {
+    const { begin, call, edit, replica } = await open();
+    const first = await begin();
+    await (how === "ended"
+      ? edit("a", { state: "Shutdown" })
+      : call("markMatch", { ...match, ...first, replaced: true }));
+    const stalled = await replica(blind);
+    const { gameServerName } = await begin({ idempotencyKey: "second" });
+    expect(await stalled.call("joinMatch", { ...match, ...ANA })).toMatchObject({ gameServerName });
   });
 
   test("is given for a deleted server that the cache still shows", async () => {
@@ -233,6 +254,14 @@ describe("a refusal", () => {
     await clock.advance(10);
     await (await replica()).start.allocate({ matchId: "m-1", excludeServers: ["a"] });
     await expect(call("joinMatch", { ...result, ...ANA })).rejects.toThrow(/^SERVER_ENDED: .*Replaced/);
+  });
+
+  test("does not blame the match if the API server rejects the write", async () => {
+    const { begin, call, faults } = await open();
+    await begin();
+    const error = statusError("Forbidden", "denied by a webhook");
+    faults.plan = ({ verb }) => (verb === "update" ? { type: "refuse", error } : undefined);
+    await expect(call("joinMatch", { ...match, ...ANA })).rejects.toThrow(/^UNAVAILABLE: could not update/);
   });
 
   test("is not given if the seats may be held", async () => {
@@ -352,11 +381,12 @@ describe("a match that is loading", () => {
   }
 
   test("is waited for, and keeps its limit", async () => {
-    const { start, clock, stateOf, edit, world, allocating, seated } = await loading();
+    const { start, clock, stateOf, edit, world, allocating, seated, requests } = await loading();
     let isJoined = false;
     const joining = start.call("joinMatch", { ...match, ...ANA }).finally(() => (isJoined = true));
     await clock.advance(20_000);
     expect([isJoined, (await stateOf()).pendingLoad?.seconds]).toEqual([false, 30]);
+    expect(requests.length).toBeLessThan(50);
     await edit("a", {}, LOADED);
     await clock.advance(50);
     expect(isJoined).toBe(true);

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { blind, names, serverOf } from "#tests/controller-harness/allocation.ts";
-import { JOIN, lobbyServer, matchCaller, openMatches } from "#tests/controller-harness/matches.ts";
+import { blind, names, removeServer, serverOf } from "#tests/controller-harness/allocation.ts";
+import { JOIN, lagging, lobbyServer, matchCaller, openMatches } from "#tests/controller-harness/matches.ts";
 import { ENDED_MS } from "./match-index.ts";
 
 const match = { fleet: "arena", matchId: "m-1" };
@@ -87,9 +87,83 @@ test("a confirmation that is too late, or was not written, fails", async () => {
   await expect(call("confirmMatch", match)).rejects.toThrow("MATCH_NOT_FOUND");
   await allocate({ matchId: "m-1", claimTimeoutSeconds: 30 });
   faults.plan = ({ verb }) => (verb === "update" ? { type: "refuse" } : undefined);
-  await expect(call("confirmMatch", match)).rejects.toThrow("UNAVAILABLE");
+  await expect(call("confirmMatch", match)).rejects.toThrow("UNAVAILABLE: the API server failed");
   await edit("a", { state: "Shutdown" }, { "stadion.dev/end-reason": "ClaimTimeout" });
   await expect(call("confirmMatch", match)).rejects.toThrow(/SERVER_ENDED.*ClaimTimeout/);
+});
+
+describe("an ID with a second server", () => {
+  /** Server `a` was taken first, and `b` has this generation. Neither is confirmed. */
+  async function open(generation: number, host?: object) {
+    const rig = await openMatches("a", "b");
+    if (host) await rig.allocate(host);
+    await rig.allocate({ ...JOIN, matchId: "m-1", claimTimeoutSeconds: 30 });
+    const { metadata } = await rig.allocate({ matchId: "m-1", idempotencyKey: "second", claimTimeoutSeconds: 30 });
+    const second = { ...match, gameServerName: "b", matchUid: metadata?.annotations?.["stadion.dev/match-id"] };
+    await rig.call("markMatch", { ...second, generation });
+    return { ...rig, second };
+  }
+
+  test.each([
+    ["confirms the first too after a failover, because it may have players", 1, "Running", false],
+    ["lets the first time out after a replacement", 2, "Replaced", true],
+  ])("%s", async (_, generation, state, isPending) => {
+    const { call, world } = await open(generation);
+    expect(await call("confirmMatch", match)).toMatchObject({ gameServerName: "b", generation });
+    const pending = async (name: string) => readMatch(await world.get(name)).pendingClaim !== undefined;
+    expect([await pending("a"), await pending("b")]).toEqual([isPending, false]);
+    const { servers } = await call("resolveMatch", { ...match, forwarded: {} });
+    expect(servers.map((each) => `${each.gameServerName} ${each.state}`).sort()).toEqual([`a ${state}`, "b Running"]);
+  });
+
+  test("does not return to its shared first server once it has ended", async () => {
+    const { call, stateOf } = await open(2, { matchId: "host" });
+    expect(await call("endMatch", match)).toMatchObject({ result: "Ended", gameServerName: "b", generation: 2 });
+    expect([(await call("getMatch", match)).state, await stateOf("a")]).toEqual(["Ended", "Allocated"]);
+    expect(await call("endMatch", match)).toMatchObject({ result: "AlreadyEnded", gameServerName: "b" });
+  });
+
+  test("is not outranked by a server that has ended, at a replica whose watch has stalled", async () => {
+    const { call, edit, replica, second } = await open(2);
+    const stalled = await replica(blind);
+    await edit("b", { state: "Unhealthy" });
+    const resolved = await stalled.call("resolveMatch", { ...match, forwarded: { cacheOnly: true } });
+    expect(resolved).toMatchObject({ state: "Running", gameServerName: "a", generation: 0 });
+    await expect(call("markMatch", { ...second, replaced: true })).rejects.toThrow("MATCH_NOT_FOUND");
+  });
+});
+
+test("a replaced match is not called ended while its replacement cannot be looked up", async () => {
+  const { allocate, call, faults } = await openMatches("a");
+  await allocate({ matchId: "m-1" });
+  const { gameServerName, matchUid } = await call("getMatch", match);
+  await call("markMatch", { ...match, gameServerName, matchUid, replaced: true });
+  faults.plan = () => ({ type: "refuse" });
+  await expect(call("getMatch", match)).rejects.toThrow("UNAVAILABLE");
+});
+
+test("a caller that has ended a match finds it ended, although the watch lags", async () => {
+  const { allocate, clock, replica } = await openMatches("a");
+  await allocate({ matchId: "m-1" });
+  const { start, call } = await replica(lagging(clock, 100));
+  const ending = start.call("endMatch", match).then(() => start.call("getMatch", match));
+  await clock.advance(1000);
+  expect([await ending, await call("listMatches", {})]).toMatchObject([{ state: "Ended" }, { matches: [] }]);
+});
+
+test("ending slows down while its writes conflict, and accepts that the server was deleted meanwhile", async () => {
+  const { allocate, start, clock, faults, requests, world } = await openMatches("a");
+  await allocate({ matchId: "m-1" });
+  faults.plan = ({ verb }) => (verb === "update" && requests.length < 100 ? { type: "conflict" } : undefined);
+  const ending = start.call("endMatch", match);
+  await clock.advance(200);
+  expect(requests.length).toBeLessThan(100);
+  const deleted = Promise.withResolvers<void>();
+  faults.plan = ({ verb }) => (verb === "update" ? { type: "delay", until: deleted.promise } : undefined);
+  await clock.advance(1000);
+  await removeServer(world, "a");
+  deleted.resolve();
+  expect(await world.until(ending)).toMatchObject({ result: "AlreadyEnded" });
 });
 
 test("ending names the caller, counts as a completed match, and is safe to repeat", async () => {
@@ -274,6 +348,7 @@ test("a list shows no seat unless asked, even in an annotation", async () => {
   expect((await call("listMatches", { includeValues: true })).matches[0]?.lists.players?.values).toEqual([
     "secret-ticket",
   ]);
+  expect((await call("getMatch", match)).lists.players?.values).toEqual(["secret-ticket"]);
 });
 
 test("pages return each match that keeps running once, while others end", async () => {
@@ -283,6 +358,7 @@ test("pages return each match that keeps running once, while others end", async 
     "idle",
     ...all.map((name, at) => serverOf(name, { state: "Allocated" }, labelsOf(at))),
   );
+  expect((await call("listMatches", { pageSize: 5, forwarded: {} })).matches).toHaveLength(5);
   const seen: string[] = [];
   let pageToken = "";
   do {
@@ -357,6 +433,8 @@ test.each([
   ["endMatch", { ...match, namespace: "" }, "namespace is required"],
   ["getMatch", { ...match, gameServerName: "../a" }, "gameServerName"],
   ["getMatch", { matchId: "x".repeat(262_145) }, "at most 262144"],
+  ["markMatch", { ...match, gameServerName: "a" }, "matchId, gameServerName and matchUid are required"],
+  ["markMatch", { ...match, matchUid: "uid/1" }, "matchId, gameServerName and matchUid are required"],
   ["listMatches", { pageSize: 501 }, "pageSize"],
   ["listMatches", { pageToken: "?" }, "pageToken"],
   ["listMatches", { labels: { "a b": "c" } }, "labels"],

@@ -6,7 +6,7 @@ import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { names, removeServer, serverOf } from "#tests/controller-harness/allocation.ts";
+import { blind, names, removeServer, serverOf } from "#tests/controller-harness/allocation.ts";
 import type { CallOptions } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { JOIN, LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
@@ -178,6 +178,20 @@ test("joining a running match sets no limit, and awaitLoad shows nothing of it",
   await expect(call("awaitLoad", fields)).rejects.toThrow("MATCH_NOT_FOUND");
   await clock.advance(60_000);
   expect(await stateOf("a")).toBe("Allocated");
+});
+
+test("the calls about a load need the match's UID, show no seat, and work before the cache has the match", async () => {
+  const { begin, call, edit, replica, world } = await open(lobbyServer("a"));
+  const stalled = await replica(blind);
+  await begin({ ...LOAD, lists: { players: { addValues: ["ana"] } } });
+  for (const method of ["abandonLoad", "awaitLoad"] as const)
+    await expect(call(method, { matchId: "m-1", gameServerName: "a" })).rejects.toThrow("MATCH_NOT_FOUND");
+  await edit("a", {}, LOADED);
+  const name = { gameServerName: "a", matchUid: readMatch(await world.get("a")).uid };
+  expect(await stalled.call("awaitLoad", name, { timeoutMs: 400 })).toMatchObject({
+    state: "Running",
+    lists: { players: { count: 1, values: [] } },
+  });
 });
 
 test("a request's own annotations cannot put a limit on a running match", async () => {
