@@ -45,6 +45,13 @@ test("if every node is avoided, those that do not fail again are cleared", () =>
   expect(nodes.forBatch(1, 6000).flat()).toEqual(["bad-1", "bad-2"]);
 });
 
+test("no node is avoided after a failure without a node, or once a steered server fits nowhere", () => {
+  expect(failedOn("").forBatch(1, 0).flat()).toEqual([]);
+  const nodes = failedOn("a");
+  nodes.withdraw([on("", "a")]);
+  expect(nodes.forBatch(1, 0).flat()).toEqual([]);
+});
+
 test("an outage on many nodes keeps the list short", () => {
   const avoided = failedOn(...Array.from({ length: 1000 }, (_, index) => `node-${index}`))
     .forBatch(1, 0)

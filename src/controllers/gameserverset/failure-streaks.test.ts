@@ -35,6 +35,24 @@ test.each([
   expect(streaks.onFailed(server(2), 5000)).toBe(streak);
 });
 
+test("a Packed set leaves a bad node although an autoscaler removes every other server before it can fail", () => {
+  const nodes = new BadNodes();
+  nodes.isPacked = true;
+  for (let id = 0; id < 40; id++) {
+    nodes.onScheduled(server(id), 0);
+    if (id % 2) nodes.onScaleDown([server(id)], 1000);
+    else nodes.onFailed(server(id), { at: 5000, lifeMs: 5000, calledReady: false });
+  }
+  expect(nodes.forBatch(1, 5000).flat()).toEqual(["a"]);
+});
+
+test("of a thousand nodes that come and go, only those with recent starts are remembered", () => {
+  const streaks = new FailureStreaks();
+  for (let id = 0; id < 1000; id++) for (const node of [`node-${id}`, "a"]) streaks.onScheduled(server(id, node), 0);
+  const servers = [server(0, "node-0"), server(999, "node-999"), server(900)];
+  expect(servers.map((each) => streaks.onFailed(each, 0))).toEqual([0, 1, 1]);
+});
+
 test("a later run neither divides a streak nor adds to it", () => {
   const streaks = started(2);
   const reused = { ...server(0, "a", { [RUN_ANNOTATION]: "2" }), spec: { ...TEMPLATE.spec, reuse: { maxMatches: 5 } } };

@@ -46,6 +46,14 @@ test("a crash just after a later run's Ready is a failed start, however old its 
   expect(failures.observe([inState(second, "Unhealthy")], NOW + 1000)).toMatchObject({ calledReady: true });
 });
 
+test("an old match that ends does not end a back-off, and its server's next start can fail", () => {
+  const failures = new StartFailures();
+  failures.observe([first, buildGameServer("b", "Unhealthy")], NOW);
+  failures.observe([second], NOW);
+  expect(failures.budget(NOW)).toBe(0);
+  expect(failures.observe([inState(second, "Unhealthy")], NOW + 1000)).toMatchObject({ calledReady: false });
+});
+
 test("a run that ends normally ends the set's back-off", () => {
   const failures = new StartFailures();
   const young = { ...first, metadata: { ...first.metadata, creationTimestamp: new Date(NOW).toISOString() } };

@@ -1,6 +1,7 @@
 /** Servers that end without a match. */
 import { expect, test } from "vitest";
-import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
 import { withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
@@ -52,6 +53,31 @@ test.each<[string, Script]>([
   expect(Math.max(...delaysAfter(repeated(script)))).toBe(0);
   expect(Math.max(...delaysAfter(repeated(script).flatMap((each) => [each, quits])))).toBe(0);
   expect(delaysAfter([...repeated(quits), script, quits]).slice(-2)).toEqual([0, 0]);
+});
+
+/** Each server is Ready, and ends at once. */
+function afterShortLives(end: (server: GameServer) => GameServer): StartFailures {
+  const failures = new StartFailures();
+  for (let each = 0; each < 10; each++) {
+    const server = buildGameServer(`s${each}`, "Ready");
+    for (const version of [server, end(server)]) failures.observe([version], 0);
+  }
+  return failures;
+}
+
+test("new servers that Stadion shuts down itself cause no back-off", () => {
+  expect(afterShortLives((server) => endedBy(server, "Shutdown", "NodeLeaving")).pauseMs).toBeUndefined();
+});
+
+test("the back-off ends as soon as a server has outlived the short lives, without a change of that server", () => {
+  const failures = afterShortLives((server) => ({ ...server, status: { state: "Shutdown" } }));
+  const servers = [buildGameServer("good", "Ready")];
+  failures.observe(servers, 0);
+  const waitMs = failures.recheckAfter(servers, 0) ?? 0;
+  failures.observe(servers, waitMs - 1);
+  expect(failures.pauseMs).toBeDefined();
+  failures.observe(servers, waitMs);
+  expect(failures.pauseMs).toBeUndefined();
 });
 
 test("a fleet whose games shut down when Ready slows down, says why, and recovers", async () => {

@@ -1,7 +1,10 @@
 import { describe, expect, test } from "vitest";
+import type { Fleet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { withStreamState } from "#rules/gameserver/sdk-streams.ts";
 import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
-import { buildGameServer } from "../testing/fixtures.ts";
+import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
+import { neededReplicas } from "./back-off.ts";
 import { StartFailures } from "./start-failures.ts";
 
 const createdAtZero = (name: string, state: GameServerState) =>
@@ -22,6 +25,7 @@ describe("StartFailures", () => {
     }
     expect(delays.slice(0, 10)).toEqual([1000, 2000, 4000, 8000, 16000, 32000, 64000, 128000, 256000, 512000]);
     expect(delays.at(-1)).toBe(600000);
+    expect(failures.failedAttempts).toBe(12);
   });
 
   test("a build that players do not need is tried fewer than 20 times in an hour", () => {
@@ -191,6 +195,36 @@ describe("StartFailures", () => {
     expect(failures.pauseMs).toBe(1000);
   });
 
+  test.each<[string, GameServerState[]]>([
+    ["hangs before Ready", ["Scheduled", "Scheduled"]],
+    ["crashes long after Ready", ["Ready", "Unhealthy"]],
+  ])("a server that %s neither ends a back-off nor asks for a pass", (_, states) => {
+    const failures = new StartFailures();
+    for (const state of ["Ready", "Unhealthy"] as const) failures.observe([createdAtZero("a", state)], 1);
+    for (const [index, state] of states.entries()) failures.observe([createdAtZero("b", state)], 2 + index * 60_000);
+    expect(failures.pauseMs).toBeDefined();
+    expect(failures.recheckAfter([createdAtZero("b", states[1])], 60_002)).toBeUndefined();
+  });
+
+  test("a few crashes do not slow down a large scale-up", () => {
+    const failures = new StartFailures();
+    failures.needed = 100;
+    for (const round of [0, 1, 2]) failures.observe([buildGameServer(`s${round}`, "Unhealthy")], 0);
+    expect(failures.budget(failures.delay(0))).toBeGreaterThanOrEqual(100);
+  });
+
+  test("while needed servers fail, only those that are still starting count as attempts", () => {
+    const failures = new StartFailures();
+    failures.needed = 8;
+    const [ready, deleted] = [buildGameServer("ready", "Ready"), buildGameServer("deleted", "Scheduled")];
+    const batch = (state: GameServerState) => [..."abcdef"].map((name) => buildGameServer(name, state));
+    failures.observe([ready, deleted, ...batch("Scheduled")], 0);
+    failures.observe([ready, ...batch("Unhealthy")], 30_000);
+    const free = failures.budget(31_000);
+    failures.observe([ready, buildGameServer("next", "Scheduled")], 31_000);
+    expect([free, failures.budget(31_000)]).toEqual([4, 3]);
+  });
+
   test("a server that is scaled down or deleted is not a failed start", () => {
     const failures = new StartFailures();
     failures.observe([buildGameServer("a", "Scheduled"), buildGameServer("b", "Scheduled")], 0);
@@ -211,6 +245,12 @@ describe("StartFailures", () => {
     expect(failures.pauseMs).toBeUndefined();
     const both = [createdAtZero("a", "Unhealthy"), createdAtZero("b", "Unhealthy")];
     expect(failures.observe(both, 3, excused)).toMatchObject({ server: { metadata: { name: "b" } } });
+  });
+
+  test("a game that exits because it has lost its SDK stream is not a failed start", () => {
+    const failures = new StartFailures();
+    failures.observe([createdAtZero("a", "Ready")], 1);
+    expect(failures.observe([withStreamState(createdAtZero("a", "Unhealthy"), "Reconnecting")], 2)).toBeUndefined();
   });
 
   test("changes and deletions between two observations are counted", () => {
@@ -240,4 +280,19 @@ describe("StartFailures", () => {
     expect([failures.rejection, failures.budget(now)]).toEqual([undefined, Number.POSITIVE_INFINITY]);
     expect(failures.pauseMs).toBeUndefined();
   });
+});
+
+test.each<[string, number, string, number, StartProblem["reason"]?]>([
+  ["serves", 0, "old", 2],
+  ["lacks room", 0, "old", 2, "ServersUnschedulable"],
+  ["fails too", 3, "old", 2, "StartsFail"],
+  ["has no replicas", 3, "old", 0],
+  ["is this set", 3, "new", 2],
+])("if the stable revision %s, players need %i of a set's 3 servers", (_, needed, stable, replicas, reason) => {
+  const fleet = buildFleet(3, { status: { rollout: { stableGameServerSet: stable } } as Fleet["status"] });
+  const [set, old] = [
+    buildSet("new", 3),
+    buildSet("old", replicas, reason && { startProblems: [{ reason, detail: "" }] }),
+  ];
+  expect(neededReplicas(set, fleet, [set, old])).toBe(needed);
 });
