@@ -46,11 +46,11 @@ test("a Packed set leaves a bad node although an autoscaler removes every other 
   expect(nodes.forBatch(1, 5000).flat()).toEqual(["a"]);
 });
 
-test("of a thousand nodes that come and go, only those with recent starts are remembered", () => {
+test("of a thousand nodes, and of a thousand starts on one node, only the recent ones are remembered", () => {
   const streaks = new FailureStreaks();
   for (let id = 0; id < 1000; id++) for (const node of [`node-${id}`, "a"]) streaks.onScheduled(server(id, node), 0);
-  const servers = [server(0, "node-0"), server(999, "node-999"), server(900)];
-  expect(servers.map((each) => streaks.onFailed(each, 0))).toEqual([0, 1, 1]);
+  const servers = [server(0, "node-0"), server(999, "node-999"), server(0), server(900)];
+  expect(servers.map((each) => streaks.onFailed(each, 0))).toEqual([0, 1, 0, 1]);
 });
 
 test("a later run neither divides a streak nor adds to it", () => {

@@ -56,11 +56,11 @@ test.each<[string, Script]>([
 });
 
 /** Each server is Ready, and ends at once. */
-function afterShortLives(end: (server: GameServer) => GameServer): StartFailures {
+function afterShortLives(end: (server: GameServer) => GameServer, others: readonly GameServer[] = []): StartFailures {
   const failures = new StartFailures();
   for (let each = 0; each < 10; each++) {
     const server = buildGameServer(`s${each}`, "Ready");
-    for (const version of [server, end(server)]) failures.observe([version], 0);
+    for (const version of [server, end(server)]) failures.observe([...others, version], 0);
   }
   return failures;
 }
@@ -69,8 +69,17 @@ test("new servers that Stadion shuts down itself cause no back-off", () => {
   expect(afterShortLives((server) => endedBy(server, "Shutdown", "NodeLeaving")).pauseMs).toBeUndefined();
 });
 
+const shutDown = (server: GameServer): GameServer => ({ ...server, status: { state: "Shutdown" } });
+
+test("a server from before the short lives neither ends the back-off nor asks for a pass", () => {
+  const earlier = [buildGameServer("earlier", "Ready")];
+  const failures = afterShortLives(shutDown, earlier);
+  failures.observe(earlier, 60_000);
+  expect([failures.pauseMs !== undefined, failures.recheckAfter(earlier, 60_000)]).toEqual([true, undefined]);
+});
+
 test("the back-off ends as soon as a server has outlived the short lives, without a change of that server", () => {
-  const failures = afterShortLives((server) => ({ ...server, status: { state: "Shutdown" } }));
+  const failures = afterShortLives(shutDown);
   const servers = [buildGameServer("good", "Ready")];
   failures.observe(servers, 0);
   const waitMs = failures.recheckAfter(servers, 0) ?? 0;
