@@ -195,7 +195,7 @@ describe("StartFailures", () => {
     expect(failures.pauseMs).toBe(1000);
   });
 
-  test.each<[string, GameServerState[]]>([
+  test.each<[string, [GameServerState, GameServerState]]>([
     ["hangs before Ready", ["Scheduled", "Scheduled"]],
     ["crashes long after Ready", ["Ready", "Unhealthy"]],
   ])("a server that %s neither ends a back-off nor asks for a pass", (_, states) => {
