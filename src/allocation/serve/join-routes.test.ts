@@ -27,11 +27,11 @@ test("a caller without permissions joins, and gets the codes of an allocation fo
     status: 429,
     body: { details: [{ reason: "MATCH_FULL" }] },
   });
-  const { labels, annotations, address, lists } = await grpc.call(MatchService.method.locateMatch, {
+  const { state, labels, annotations, address, lists } = await grpc.call(MatchService.method.locateMatch, {
     namespace: "default",
     matchId: "m-1",
   });
-  expect([labels, annotations, address, lists]).toEqual([{}, {}, "", {}]);
+  expect([state, labels, annotations, address, lists]).toEqual(["Running", {}, {}, "", {}]);
 });
 
 /** A cluster whose match is loading. `arrival` resolves once a join has reached it. */

@@ -113,6 +113,15 @@ test.each([
   },
 );
 
+test("a match that had ended before the first list is remembered once its server is gone", () => {
+  const index = new MatchIndex(new FakeClock(), () => false);
+  const running = CHANGES["first ID"](idle("a"), 1);
+  const ended: GameServer = { ...running, status: { ...running.status, state: "Shutdown" } };
+  index.add(ended);
+  index.delete(ended);
+  expect(index.ended({ ...ANY, matchId: "m-1" })).toMatchObject([{ cause: "Completed" }]);
+});
+
 test.each(["a change", "its deadline", "an abort", "an earlier abort"])(
   "a wait ends with %s, and leaves nothing behind",
   async (cause) => {

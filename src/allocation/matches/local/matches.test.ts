@@ -153,9 +153,10 @@ test("a caller that has ended a match finds it ended, although the watch lags", 
 
 test("ending slows down while its writes conflict, and accepts that the server was deleted meanwhile", async () => {
   const { allocate, start, clock, faults, requests, world } = await openMatches("a");
-  await allocate({ matchId: "m-1" });
+  const { metadata } = await allocate({ matchId: "m-1" });
+  const name = { gameServerName: "a", matchUid: metadata?.annotations?.["stadion.dev/match-id"] };
   faults.plan = ({ verb }) => (verb === "update" && requests.length < 100 ? { type: "conflict" } : undefined);
-  const ending = start.call("endMatch", match);
+  const ending = start.call("endMatch", name);
   await clock.advance(200);
   expect(requests.length).toBeLessThan(100);
   const deleted = Promise.withResolvers<void>();
