@@ -52,6 +52,7 @@ export class Bench {
   readonly writes: string[] = [];
   fault: FaultPlan = () => undefined;
   client!: Client;
+  stop!: () => Promise<void>;
 
   async start(workers = 1): Promise<this> {
     const { clock } = this;
@@ -80,9 +81,12 @@ export class Bench {
     });
     const abort = new AbortController();
     const running = runGroups([[...Object.values(informers), autoscalers], [controller]], abort.signal, silentLogger);
-    onTestFinished(async () => {
+    this.stop = () => {
       abort.abort();
-      await running;
+      return running;
+    };
+    onTestFinished(async () => {
+      await this.stop();
       await api.close();
     });
     await this.pass(100);

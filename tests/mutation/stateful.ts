@@ -80,7 +80,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   matches: inside(
     "allocation",
     ["matches/local/{ends,fresh-reads,joins,match-index,matches}", "matches/steps/{current-server,match-servers}"],
-    ["matches/local/*", "matches/steps/*", "matches/wire", "serve/join-routes"],
+    ["matches/local/*", "matches/steps/*", "serve/join-routes"],
   ),
   drains: inside(
     "controllers",
@@ -100,7 +100,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   autoscalers: inside(
     "controllers",
     ["fleetautoscaler/{controller,fleet-activity,fleet-capacities,policy-state,waiting-demand}"],
-    ["fleetautoscaler/!(decide*|wasm*|bad-days)"],
+    ["fleetautoscaler/!(decide*|wasm*|bad-days)", "allocated-fleet"],
   ),
   admission: inside("allocation", ["admit/{admission,lane,restore-pause,returning-callers}"], ["admit/*", "engine"]),
   "sdk-nodes": inside(

@@ -108,6 +108,19 @@ describe("an autoscaler", () => {
     expect(bench.webhooks.calls).toEqual(["open a", "ask a", "close a"]);
   });
 
+  test("that is held by a finalizer stops scaling when it is deleted", async () => {
+    const bench = await start();
+    await bench.fleet("arena", 1);
+    await bench.autoscaler("auto", buffer(3), { seconds: 1 });
+    const patch = { metadata: { finalizers: ["studio/keep"] } };
+    await bench.client.patch(FLEETAUTOSCALERS, "default", "auto", { type: "merge", patch });
+    await bench.pass(500);
+    await bench.client.delete(FLEETAUTOSCALERS, "default", "auto");
+    await bench.allocated("arena", 2);
+    await bench.pass(2000);
+    expect([await bench.sizeOf("arena"), (await bench.shown("auto")).ableToScale]).toEqual([3, true]);
+  });
+
   test("is independent of one with the same name in another namespace", async () => {
     const bench = await start();
     await bench.fleet("arena", 1);
@@ -184,6 +197,22 @@ describe("policy evaluation", () => {
     await bench.pass(30_000);
     expect(bench.webhooks.calls).toEqual(["open a", "ask a", "close a", "open b", "ask b", "close b"]);
     expect(bench.events).toEqual([]);
+  });
+
+  test("a pending webhook call is aborted and closed when the controller stops", async () => {
+    const bench = await start();
+    const signals: AbortSignal[] = [];
+    bench.webhooks.responses = {
+      a: (review, signal) => {
+        signals.push(signal);
+        return never(review, signal);
+      },
+    };
+    await bench.fleet("arena", 1);
+    await bench.autoscaler("auto", webhook("a"));
+    await bench.pass(500);
+    await bench.stop();
+    expect([bench.webhooks.calls.at(-1), signals.map(({ aborted }) => aborted)]).toEqual(["close a", [true]]);
   });
 
   test("each chain entry keeps its own webhook client across intervals", async () => {
