@@ -100,7 +100,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   autoscalers: inside(
     "controllers",
     ["fleetautoscaler/{controller,fleet-activity,fleet-capacities,policy-state,waiting-demand}"],
-    ["fleetautoscaler/!(decide*|wasm*|bad-days)", "allocated-fleet"],
+    ["fleetautoscaler/!(decide*|wasm*|bad-days)", "allocated-fleet", "fleet/recreate"],
   ),
   admission: inside("allocation", ["admit/{admission,lane,restore-pause,returning-callers}"], ["admit/*", "engine"]),
   "sdk-nodes": inside(

@@ -5,7 +5,9 @@ import {
   expiryLabels,
   type WaitingRequests,
 } from "#api/allocation/coordination.ts";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { Bench } from "#tests/controller-harness/autoscaler-bench.ts";
+import { autoscaled } from "#tests/controller-harness/release-fleets.ts";
 
 const url = "http://scaler.test";
 const WEBHOOK = { type: "Webhook", webhook: { url } } as const;
@@ -70,4 +72,16 @@ test("many reports in a short time cause few calls, and the last one counts", as
   await bench.pass(300);
   expect(await bench.sizeOf("arena")).toBe(78);
   expect(bench.webhooks.count(`ask ${url}`)).toBeLessThan(6);
+});
+
+test("a fleet that scales to zero keeps its buffer until its last match has ended", async () => {
+  const { world, traffic } = await autoscaled(1, { matchMs: 8000, turnMs: 1000 });
+  await traffic.request();
+  const behavior = { scaleToZero: true, scaleDown: { stabilizationWindowSeconds: 0 } };
+  const patch = { spec: { behavior, sync: { fixedInterval: { seconds: 1 } } } };
+  await world.api.client.patch(FLEETAUTOSCALERS, "default", "arena", { type: "merge", patch });
+  await traffic.idle(5000);
+  expect(await traffic.ready()).toHaveLength(1);
+  await traffic.idle(8000);
+  expect((await traffic.fleet()).spec.replicas).toBe(0);
 });
