@@ -150,18 +150,18 @@ describe.runIf(onPath("curl") && onPath("jq"))("the guide's scripts", { timeout:
     const guide = store.specFor("script");
     guide.template.spec.terminationGracePeriodSeconds = 5;
     await applyFleet("pending", { when: "Created" }, {}, [{ name: "PENDING_DIR", value: pending }], guide);
-    const keptOf = ({ server }) => readdirSync(pending).filter((name) => name.startsWith(`${server}.`));
+    const keptOf = (server: string) => readdirSync(pending).filter((name) => name.startsWith(`${server}.`));
 
     const stored = await play("pending", "stored");
     await stored.tell("exit ana");
     await eventually(() => expect(store.reports).toHaveLength(1));
-    await eventually(() => expect(keptOf(stored)).toEqual([]));
+    await eventually(() => expect(keptOf(stored.server)).toEqual([]));
 
     const failed = await play("pending", "failed");
     rmSync(new URL(store.variables.UPLOAD_URL), { recursive: true });
     await failed.end();
     await cluster.stadion("delete fleet pending --drain");
-    expect(keptOf(failed).map((name) => readFileSync(join(pending, name, "replay"), "utf8"))).toEqual([SAVED]);
+    expect(keptOf(failed.server).map((name) => readFileSync(join(pending, name, "replay"), "utf8"))).toEqual([SAVED]);
   });
 
   /** Runs `upload.sh` for a finished match. Its upload server refuses the first connection. */
