@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { BoundMethods } from "#net/grpc/handlers.ts";
+import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { streamStateOf } from "#rules/gameserver/sdk-streams.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { GameStreams } from "./game-streams.ts";
+import { gameServer } from "./testing/fake-gameserver-api.ts";
 import { connect, serve } from "./testing/shared-server-fixture.ts";
 
 const ignore = (): void => {};
@@ -44,6 +48,30 @@ test("a watch that the game has cancelled is not expected again", async () => {
   const { sdk, saves } = await open();
   (sdk as unknown as { streams: [{ cancel(): void }] }).streams[0].cancel();
   await expect.poll(() => saves.at(-1)?.streams).toEqual(["health"]);
+});
+
+test("a watch is relied on while any is open, and is missed only if none is", async () => {
+  const clock = new FakeClock();
+  const published: string[] = [];
+  const session = () => ({
+    hasHealthStream: false,
+    annotate: (_: string, state: string) => void published.push(state),
+  });
+  const streams = new GameStreams({ saved: [], graceMs: 1000, session, server: gameServer, save: ignore, clock });
+  const methods = { get: () => ({ kind: "server_streaming", call: ignore }) } as unknown as BoundMethods;
+  const watch = streams.follow(methods).get(SDK.method.watchGameServer);
+  const [first, second] = [new AbortController(), new AbortController()];
+  for (const signal of [first.signal, second.signal, AbortSignal.abort()]) watch?.call({} as never, { signal });
+  first.abort();
+  streams.awaitReconnect();
+  expect([streams.held, published]).toEqual([["watch"], []]);
+  second.abort();
+  expect(streams.held).toEqual([]);
+  streams.awaitReconnect();
+  expect([streams.held, published]).toEqual([["watch"], ["Reconnecting"]]);
+  streams.reset();
+  await clock.advance(1000);
+  expect([streams.held, published.includes("Lost")]).toEqual([[], false]);
 });
 
 test("REST and unary gRPC calls cause no write at a restart", async () => {

@@ -91,6 +91,12 @@ async function readyGame(spec?: Partial<GameServerSpec>): Promise<Game> {
   return game;
 }
 
+const outcomeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "OK",
+    ({ code }) => code,
+  );
+
 describe("a plain game", () => {
   test.each(["at once", "late", "after a restart"])(
     "keeps the values of each allocation that is seen %s",
@@ -240,6 +246,30 @@ describe.each([
     await game.call("ready");
     game.api.create(endedBy(game.stored, "Shutdown", "ScaledDown"));
     await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
+  });
+
+  test.each([false, true])(
+    "fails after an end without a reason only if it was idle (restart: %s)",
+    async (restarts) => {
+      const codes = [];
+      for (const isIdle of [true, false]) {
+        const game = await readyGame();
+        if (!isIdle) game.allocate();
+        game.api.write({ status: { state: "Shutdown" } });
+        if (restarts) game.crash();
+        codes.push(await outcomeOf(game.call(call)));
+      }
+      expect(codes).toEqual(["FailedPrecondition", "OK"]);
+    },
+  );
+
+  test.each([
+    ["MatchEnded", "OK"],
+    ["HealthTimeout", "FailedPrecondition"],
+  ] as const)("on a server that was last seen idle and has ended with %s returns %s", async (reason, expected) => {
+    const game = await readyGame();
+    game.api.create(endedBy(game.stored, "Shutdown", reason));
+    expect(await outcomeOf(game.call(call))).toBe(expected);
   });
 
   test("succeeds after the idle game's own Shutdown()", async () => {

@@ -250,6 +250,17 @@ describe("an SDK server", () => {
     },
   );
 
+  it("fails to start if it cannot save its ports, and frees them", async () => {
+    let refused: JsonObject | undefined;
+    const save = async (state: JsonObject) => {
+      refused = state;
+      throw new Error("ENOSPC");
+    };
+    await expect(serve({ save })).rejects.toThrow("ENOSPC");
+    const { server } = await serve({ saved: refused });
+    expect(server.environment.AGONES_SDK_GRPC_PORT).toBe(String(refused?.grpcPort));
+  });
+
   it("fails with SdkPortsExhausted when its port range has no free port", async () => {
     const { server } = await serve();
     const taken = Number(server.environment.AGONES_SDK_GRPC_PORT);

@@ -110,7 +110,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "node/{connection-router,node-games}",
       "sidecar/{sidecar,sidecar-end}",
     ],
-    ["{shared-server,game-streams,watchers}", "node/*", "sidecar/*"],
+    ["{shared-server,game-streams,order,watchers}", "node/*", "sidecar/*"],
   ),
   processor: inside("allocation", ["processor/processor-{client,server,stream}"], ["processor/*"]),
   routes: inside(

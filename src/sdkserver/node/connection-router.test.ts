@@ -1,7 +1,7 @@
 /** Who gets a connection, with a list of Pods and sockets that the test controls. */
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
 import { ALL_RESTARTING } from "#api/core/container-exit.ts";
 import type { Pod } from "#api/core/pod.ts";
@@ -43,11 +43,12 @@ const TERMINATING = { metadata: { deletionTimestamp: "2030-01-01T00:00:00Z" } };
 function open(initial: Pod[], maxConnections = 64) {
   const clock = new FakeClock();
   const pods = new Map(initial.map((pod) => [pod.metadata.name, pod]));
+  const warn = vi.fn();
   const servedBy = new Map<Socket, string | undefined>();
   let handler!: Required<Parameters<RouterOptions["pods"]["addHandler"]>[0]>;
   const byIndex = (_: string, key: string) => [...pods.values()].filter((pod) => addressKeys(pod).includes(key));
   const endpoints = (name: () => string | undefined) => ({
-    serve: (_: string, socket: Socket) => void servedBy.set(socket, name()),
+    serve: (_: string, socket: Socket) => void servedBy.set(socket, servedBy.has(socket) ? "twice" : name()),
     close: async () => {},
   });
   const codeOf = (get: () => unknown) => {
@@ -63,7 +64,7 @@ function open(initial: Pod[], maxConnections = 64) {
     createEndpoints: ({ http }: { http: { get: () => unknown } }) => endpoints(() => codeOf(http.get)),
     maxConnections,
     clock,
-    log: silentLogger,
+    log: { ...silentLogger, warn },
   } as unknown as RouterOptions);
   const connect = (remoteAddress: string) => {
     const socket = Object.assign(new PassThrough(), { remoteAddress }) as unknown as Socket;
@@ -86,7 +87,7 @@ function open(initial: Pod[], maxConnections = 64) {
     await clock.advance(ms);
     return sockets.map((socket) => (socket.destroyed ? "closed" : (servedBy.get(socket) ?? "waiting"))).join();
   };
-  return { router, clock, connect, put, remove, after };
+  return { router, clock, connect, put, remove, after, warn };
 }
 
 const exited = (exitCode: number, name = "game") => ({ name, state: { terminated: { exitCode } } });
@@ -168,6 +169,8 @@ test("a Pod that is first seen with its address gets the connections that wait",
   const socket = connect(A);
   put(game());
   expect(await after(0, socket)).toBe("game");
+  put(gamePod("neighbour", [B]));
+  expect(await after(0, socket)).toBe("game");
 });
 
 test("a Pod's removal closes only its own connections", async () => {
@@ -198,6 +201,18 @@ test("a connection that the caller has closed is served by nobody, and frees onl
   const later = [connect(A), connect(A)];
   put(game());
   expect(await after(0, second, ...later)).toBe("game,game,closed");
+});
+
+test("a reset of a waiting connection does not end the process", () => {
+  const socket = open([]).connect(A);
+  expect(() => socket.emit("error", new Error("read ECONNRESET"))).not.toThrow();
+});
+
+test("a refused caller cannot flood the log", () => {
+  const { connect, warn } = open([otherPod([A])]);
+  for (let attempt = 0; attempt < 200; attempt++) connect(A);
+  expect(warn).toHaveBeenCalledWith({ address: A, reason: "unknown caller" }, expect.any(String));
+  expect(warn.mock.calls.length).toBeLessThan(50);
 });
 
 test("at most 1024 connections wait, which keeps no known game out, and a stop closes them", async () => {
