@@ -102,7 +102,11 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
     ["fleetautoscaler/{controller,fleet-activity,fleet-capacities,policy-state,waiting-demand}"],
     ["fleetautoscaler/!(decide*|wasm*|bad-days)", "allocated-fleet", "fleet/recreate"],
   ),
-  admission: inside("allocation", ["admit/{admission,lane,restore-pause,returning-callers}"], ["admit/*", "engine"]),
+  admission: inside(
+    "allocation",
+    ["admit/{admission,lane,restore-pause,returning-callers}"],
+    ["admit/*", "engine", "route/pin-overload", "../manager/restore-wait"],
+  ),
   "sdk-nodes": inside(
     "sdkserver",
     [

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { MAX_PENDING_REQUESTS } from "#api/allocation/limits.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { type CallError, sender } from "#tests/controller-harness/calls.ts";
@@ -9,6 +10,7 @@ import { type Call, waitSecondsOf } from "../call.ts";
 import { failure } from "../failure.ts";
 import { type Allocate, allocated, chain, refused } from "../outcome.ts";
 import { limitRequests, type RequestLimitOptions } from "./request-limits.ts";
+import { ReturningCallers } from "./returning-callers.ts";
 
 /** Sends a request through the limits, and resolves to its state or to the delay that its refusal asks for. */
 function limited(next: Allocate, options: RequestLimitOptions, holdsApiSlot: boolean) {
@@ -125,6 +127,20 @@ test("a caller with a key counts once however early it comes back, and not at al
   expect(await demand()).toBe(0);
 });
 
+test("a caller with a key counts once if it comes back late, or twice at the same time", async () => {
+  const { world, send, demand } = await waiting();
+  const keyed = () => send({ waitSeconds: 10, idempotencyKey: "k" });
+  await send({ waitSeconds: 50 });
+  await keyed();
+  await world.clock.advance(3500);
+  await Promise.all([keyed(), keyed()]);
+  expect(await demand()).toBe(4 + 2);
+  await world.clock.advance(2000);
+  // This one is the first caller, which is due by now.
+  await send({ waitSeconds: 50 });
+  expect(await demand()).toBe(4 + 2);
+});
+
 test("the delay grows with the callers of the same fleet, up to ten seconds", async () => {
   const { send, demand } = await waiting();
   const delays = [];
@@ -133,6 +149,17 @@ test("the delay grows with the callers of the same fleet, up to ten seconds", as
   void send({ waitSeconds: 1 }, "other");
   expect(await send({ waitSeconds: 1 }, "other")).toBe("429 1s");
   expect(await demand()).toBe(4 + 2300 + 2);
+});
+
+test("no more callers are remembered than a replica may hold", () => {
+  const clock = new FakeClock();
+  const returning = new ReturningCallers({ client: {} as never, clock, replica: "test" });
+  const timersAfter = (callers: number): number => {
+    for (let each = 0; each < callers; each++) returning.expect("default", "arena", { waitSeconds: 1 });
+    return clock.pending;
+  };
+  const almostFull = timersAfter(MAX_PENDING_REQUESTS - 1);
+  expect([timersAfter(1), timersAfter(1)]).toEqual([almostFull + 1, almostFull + 1]);
 });
 
 test("busy fleets leave a place for another in their namespace, however they are selected", () => {
