@@ -22,7 +22,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "write/*",
       "keys/*",
       "select/!(select.prop)",
-      "admit/{overload,fairness,lookups}",
+      "admit/overload",
       "matches/local/joins",
       "route/multi-cluster",
     ],
@@ -46,7 +46,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
     [
       ...["engine", "keys/*", "write/*", "route/{cluster-pin,follow-key,pin-overload}", "admit/{overload,fairness}"],
       "select/{join-world,leaving-nodes,seats,suspect-nodes,version-weights}",
-      "matches/{local/joins,local/join-in-drains,steps/await-load,steps/current-server}",
+      "matches/{local/joins,local/join-in-drains,steps/await-load}",
       "../controllers/allocation/claim-controller",
     ],
   ),
@@ -105,7 +105,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   admission: inside(
     "allocation",
     ["admit/{admission,lane,restore-pause,returning-callers}"],
-    ["admit/*", "engine", "route/pin-overload", "../manager/restore-wait"],
+    ["admit/*", "engine", "../manager/restore-wait"],
   ),
   "sdk-nodes": inside(
     "sdkserver",
