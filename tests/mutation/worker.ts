@@ -37,6 +37,9 @@ const TRIED_FILES: readonly string[] = JSON.parse(process.env.STADION_MUTATION_T
 
 /** How many mutants each test has detected. */
 const detections = new Map<string, number>();
+let mutantsRun = 0;
+/** Why this worker must be replaced. A mutant can leave a port bound, for example. */
+let damage: string | undefined;
 
 // The smallest counterexample is of no interest here.
 fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
@@ -107,6 +110,8 @@ async function runAll(tests: readonly RunnerTestCase[]): Promise<Result> {
 
 /** Runs quick and successful tests first, and stops at the first failure. That test must then pass without the mutant. */
 async function runMutant(tests: readonly RunnerTestCase[], mutant: Required<Request>["mutant"]): Promise<Result> {
+  if (damage) return { status: "unreliable", reason: damage };
+  const isFirst = mutantsRun++ === 0;
   Object.assign(switches, { activeMutant: mutant.id, hitCount: 0, hitLimit: mutant.hitLimit });
   const durations: Record<string, number> = JSON.parse(readFileSync(DURATIONS_FILE, "utf8"));
   const cost = (id: string): number => (durations[id] ?? 0) / (1 + 5 * (detections.get(id) ?? 0));
@@ -115,14 +120,20 @@ async function runMutant(tests: readonly RunnerTestCase[], mutant: Required<Requ
     const collected = tests[Number(id)] as RunnerTestCase;
     if (!TRIED_FILES.some((file) => collected.fullTestName.startsWith(`${file} > `))) continue;
     const failure = (): Promise<string | undefined> => failureOf(collected, timeLimitFor(durations[id] ?? 0));
-    const failureMessage = await failure();
+    // The mutated code may catch the error with which Stryker ends a loop.
+    const failureMessage = (await failure()) ?? (isLooping() ? "an endless loop" : undefined);
     if (!failureMessage) continue;
     Object.assign(switches, { activeMutant: undefined, hitLimit: undefined });
     const control = await failure();
-    if (control)
-      return { status: "unreliable", reason: `${collected.fullTestName} fails without a mutant: ${control}` };
+    if (control) damage = `${collected.fullTestName} fails without a mutant: ${control}`;
+    // In a new worker, no other mutant can be the cause.
+    if (damage && !isFirst) return { status: "unreliable", reason: damage };
     detections.set(id, 1 + (detections.get(id) ?? 0));
     return { status: "killed", nrOfTests: index + 1, killedBy: [id], failureMessage };
   }
   return { status: "survived", nrOfTests: ids.length };
+}
+
+function isLooping(): boolean {
+  return (switches.hitCount ?? 0) > (switches.hitLimit ?? Number.POSITIVE_INFINITY);
 }
