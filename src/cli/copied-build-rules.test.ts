@@ -1,4 +1,7 @@
-/** Every rule of docs/reference/local-cluster.md for tags, promotion, links and undo, as one table. */
+/**
+ * Every rule of docs/reference/local-cluster.md for tags, promotion, links and undo, as one table.
+ * @module-tag slow
+ */
 import { expect, test } from "vitest";
 import {
   apply,
