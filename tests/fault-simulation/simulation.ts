@@ -32,6 +32,9 @@ import { Records } from "./records.ts";
 import { ServerOracle } from "./server-oracle.ts";
 import { Process, type Role, type Timeline } from "./timeline.ts";
 
+/** From the exit of a program until it starts again. */
+export const LONGEST_RESTART_MS = 2000;
+
 export interface Settings extends Readonly<Conditions> {
   readonly allocators: number;
   readonly allocatorRate: RequestRate;
@@ -186,7 +189,7 @@ export class Simulation {
   #restartAfterExit(process: Process, start: () => void): void {
     process.killed.addEventListener("abort", () => {
       this.records.count(`${process.role} restarts`);
-      this.timeline.after(this.timeline.between(200, 2000), start);
+      this.timeline.after(this.timeline.between(200, LONGEST_RESTART_MS), start);
     });
   }
 

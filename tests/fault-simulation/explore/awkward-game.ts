@@ -78,6 +78,8 @@ export class AwkwardGame implements GameProcess {
   #lastAllocated: string | undefined;
   /** The UID of the match after which it last called `Ready()`. */
   #leftMatch: string | undefined;
+  /** The UID of the match that it has left to a director. A player can rejoin that until the director's update is stored. */
+  #finishedMatch: string | undefined;
   #seen: GameServer | undefined;
   #stopWaiting = (): void => {};
 
@@ -288,6 +290,7 @@ export class AwkwardGame implements GameProcess {
     const isNew = allocation !== undefined && allocation !== this.#lastAllocated;
     const [match, world] = [annotations[TICKET], annotations["stadion.dev/exclusive-key"]];
     if (this.#phase === "between") return;
+    if (this.#finishedMatch && this.#finishedMatch === annotations[MATCH_UID]) return;
     if (isNew && !this.#hasBegun && (state === "Allocated" || this.#context.has("watches-last-allocated"))) {
       const isConfirmed = annotations["agones.dev/sdk-claimed"] === "true";
       this.#context.record({
@@ -355,6 +358,7 @@ export class AwkwardGame implements GameProcess {
     const { server } = this.#names;
     const { client } = this.#context.clusterOf(server) ?? this.#context.home;
     this.#phase = "stopping";
+    this.#finishedMatch = this.#storedMatch;
     this.#round++;
     this.#hasBegun = false;
     const operations = [

@@ -10,6 +10,8 @@ export const FLEET = "arena";
 export const [HOME, FAR] = ["eu", "us"];
 /** For this long, parties arrive and faults occur. */
 export const TRAFFIC_MS = 70_000;
+/** From the start of a restore's outage until the snapshot replaces the stored objects. */
+export const ROLLBACK_MS = 3000;
 
 export class Context {
   readonly timeline: Timeline;

@@ -8,7 +8,7 @@ import { REQUEST_TIMEOUT_MS } from "../network.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";
 import { AwkwardGame } from "./awkward-game.ts";
-import { type Context, FAR, HOME, TRAFFIC_MS } from "./context.ts";
+import { type Context, FAR, HOME, ROLLBACK_MS, TRAFFIC_MS } from "./context.ts";
 import type { Feature } from "./features.ts";
 
 interface Target {
@@ -346,7 +346,7 @@ async function restoreEtcd(context: Context): Promise<void> {
     until: timeline.now + RESTORE_PAUSE_MS,
   });
   cluster.network.downUntil = timeline.now + 5000;
-  await timeline.sleep(3000);
+  await timeline.sleep(ROLLBACK_MS);
   for (const server of cluster.records.servers.keys()) {
     if (!running.has(server) || !cluster.games.has(server))
       record({ type: "fault", fault: "its Pod differs from the snapshot", server, losesData: true });

@@ -2,6 +2,9 @@
 import { isHindered } from "../judge/call-rules.ts";
 import { type Facts, isEnding, LAG_MS } from "../judge/facts.ts";
 import { between, type Entry, type EntryOf, type History, select } from "../judge/history.ts";
+import { uidOf } from "../judge/hosted-match.ts";
+import { LONGEST_RESTART_MS } from "../simulation.ts";
+import { ROLLBACK_MS } from "./context.ts";
 import type { Feature } from "./features.ts";
 import { urlOf } from "./http.ts";
 
@@ -217,6 +220,32 @@ export function prolongedRestore(facts: Facts, time: number): EntryOf<"fault"> |
     if (select(between(changes, at, until), "fault", { region }).length > 0) return time < at + LONGEST_RESTORE_MS;
     return awaitsElection(restore, facts) && time < until + LONGEST_ELECTION_MS;
   });
+}
+
+/** Whether the Pod was deleted during a restore's outage, which no controller could see, and the game's `Shutdown()` outlived that. */
+export function wasDeletionUndone({ entry, ofServer, facts }: Evidence): boolean {
+  const [deletion] = select(ofServer, "fault", { fault: "eviction" });
+  const [shutdown] = select(ofServer, "stored", { state: "Shutdown", by: "sidecar" });
+  if (!deletion || !shutdown) return false;
+  const region = facts.regionOf(entry.server);
+  return select(between(facts.history, 0, deletion.at), "fault", { fault: "restore", region }).some(({ at }) => {
+    const rollbackAt = at + ROLLBACK_MS;
+    return deletion.at <= rollbackAt && rollbackAt <= shutdown.at;
+  });
+}
+
+/** Whether a replica started, and the entry's match then ended, while the backend that checks matches was down. */
+export function endedBeforeFirstCheck({ entry, facts }: Evidence): boolean {
+  if (entry.type !== "told") return false;
+  const end = facts.hosted(entry.server).findLast((match) => uidOf(match) === entry.uid)?.end;
+  if (!end) return false;
+  const kill = { fault: "allocator-kills", forgetsEnds: true, region: facts.regionOf(entry.server) };
+  return select(facts.history, "fault", { fault: "backend-restarts" }).some(
+    ({ at, until = at }) =>
+      at <= end.at &&
+      end.at <= until &&
+      select(between(facts.history, at - LONGEST_RESTART_MS, end.at), "fault", kill).length > 0,
+  );
 }
 
 /** When the entry's server was taken, if its game had exited and no controller in its region had written since. */

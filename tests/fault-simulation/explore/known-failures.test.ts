@@ -153,6 +153,26 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ shutdownAt: 25 }],
   },
+  "a match is Completed if a restore undoes its Pod's deletion before its Shutdown() is stored": {
+    history: ({ restoredAt = 19, region = "eu" }) => [
+      playing("eu-a"),
+      restore(region, restoredAt),
+      { type: "fault", fault: "eviction", server: "eu-a", match, at: 20 },
+      stored("eu-a", "sidecar", "Shutdown", 27),
+      called("get", 90, 91, { server: "eu-a", result: "Ended", reason: "Completed" }),
+    ],
+    misses: [{ restoredAt: 16 }, { restoredAt: 21 }, { region: "us" }],
+  },
+  "an outcome is Unknown if a restarted replica in front of the processor has had no match call before the end": {
+    history: ({ killedAt = 11, downUntil = 21, region = "eu", forgetsEnds = true }) => [
+      taken("eu-a", 1, { uid: "a/1" }),
+      { type: "fault", fault: "backend-restarts", impairs: ["backend"], at: 10, until: downUntil },
+      { ...fault("allocator-kills", region, ["network"], killedAt), forgetsEnds },
+      stored("eu-a", "sidecar", "Shutdown", 20, { uid: "a/1" }),
+      { type: "told", match, server: "eu-a", uid: "a/1", outcome: "Unknown", at: 21.1 },
+    ],
+    misses: [{ killedAt: 7 }, { downUntil: 19 }, { region: "us" }, { forgetsEnds: false }],
+  },
   "two reports of a crash through two regions get two servers if a full region gains a server meanwhile": {
     history: ({ readyAt = 20.2, backend = "us-1" }) => [
       report("eu-1", "eu-b", 21),

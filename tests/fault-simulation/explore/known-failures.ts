@@ -11,6 +11,7 @@ import type { Feature } from "./features.ts";
 import {
   callsThatTook,
   type Evidence,
+  endedBeforeFirstCheck,
   endedDuringLookup,
   hasEndedSpare,
   isCutOff,
@@ -24,6 +25,7 @@ import {
   prolongedRestore,
   splitsLaterCrash,
   takenAfterUnseenExit,
+  wasDeletionUndone,
   wasKilledBeforeFirstSave,
   wasLeftBeforeArrivalWasStored,
   wasLeftBeforeHoldWasSeen,
@@ -105,6 +107,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       const [shutdown] = select(ofServer, "stored", { state: "Shutdown", by: "sidecar" });
       return deletion && shutdown && shutdown.at - deletion.at < LAG_MS;
     },
+  },
+  {
+    name: "a match is Completed if a restore undoes its Pod's deletion before its Shutdown() is stored",
+    rules: ["an evicted match is not reported as completed", "an outcome is true or Unknown"],
+    features: ["evictions", "restore"],
+    shows: wasDeletionUndone,
+  },
+  {
+    name: "an outcome is Unknown if a restarted replica in front of the processor has had no match call before the end",
+    rules: ["an outcome is Unknown only if no replica can know it"],
+    features: ["processor", "allocator-kills", "backend-restarts"],
+    shows: endedBeforeFirstCheck,
   },
   {
     name: "two reports of a crash through two regions get two servers if a full region gains a server meanwhile",
