@@ -365,8 +365,9 @@ export class AwkwardGame implements GameProcess {
       { op: "test", path: "/status/state", value: "Allocated" },
       { op: "replace", path: "/status/state", value: "Ready" },
     ] as const;
-    await Promise.allSettled([client.patch(GAMESERVERS, "default", server, { type: "json", operations })]);
+    // Stadion can shut the server down before the director has its response.
     this.#context.record({ type: "fault", fault: "made Ready again", server });
+    await Promise.allSettled([client.patch(GAMESERVERS, "default", server, { type: "json", operations })]);
     this.process.after(3000, () => this.exit(0));
   }
 
