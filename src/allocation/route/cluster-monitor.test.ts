@@ -102,6 +102,17 @@ test("a missing Secret is reported without a request, and affects only its names
   expect(await stateIn("kube-system")).toMatchObject({ state: "Healthy" });
 });
 
+test("a cluster that is down once its Secret exists gets a second Warning at once", async () => {
+  const { clock, client, endpoint } = await openFakeClusters([]);
+  endpoint("near").behavior = "refusing";
+  await client.create(GAMESERVERALLOCATIONPOLICIES, policyOf("near", 1, "kube-system"));
+  await clock.advance(3000);
+  const metadata = { namespace: "kube-system", name: "client" };
+  await client.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata });
+  await clock.advance(15_000);
+  expect(await eventsOf(client)).toEqual(["near Warning ClusterMisconfigured", "near Warning ClusterDown"]);
+});
+
 test("a replica deletes its report when it stops, and a new one deletes those of dead replicas", async () => {
   const { clock, client, stop, startReplica } = await openFakeClusters(["near"]);
   const metadata = { namespace: "default", name: "dead", labels: { "stadion.dev/expires": "1" } };

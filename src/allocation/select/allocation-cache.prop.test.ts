@@ -1,13 +1,17 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { ELIGIBILITY } from "#rules/gameserver/eligibility.ts";
+import { MATCH_UID_ANNOTATION, WORLD_ANNOTATION } from "#rules/match/keys.ts";
+import { worldLabelOf } from "#rules/match/names.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { AllocationCache, type Entry } from "./allocation-cache.ts";
 import { CandidateIndex } from "./candidate-index.ts";
 import { compileSelectors } from "./select.ts";
+import { worldId } from "./world-hosts.ts";
 
 const uid = fc.constantFrom("a", "b", "c");
 const state = fc.constantFrom("Ready" as const, "Allocated" as const, "Shutdown" as const);
@@ -127,4 +131,25 @@ test("the matches on terminating nodes follow their servers and nodes, and stay 
     }),
     { numRuns: 30 },
   );
+});
+
+test("a world that loses the race for its server to another world has no host", () => {
+  const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }), () => ELIGIBILITY.normal);
+  const serverAt = (resourceVersion: string, world?: string): GameServer => {
+    const server = world
+      ? serverOf("a", { state: "Allocated" }, { [WORLD_LABEL]: worldLabelOf(world) })
+      : serverOf("a");
+    const annotations: Record<string, string> = world
+      ? { [WORLD_ANNOTATION]: world, [MATCH_UID_ANNOTATION]: `a/${world}` }
+      : {};
+    return { ...server, metadata: { ...server.metadata, uid: "a", resourceVersion, annotations } };
+  };
+  const hosts = () => ["guild", "clan"].map((key) => cache.hosts.of(worldId("default", key))?.server.metadata.name);
+  cache.observe(serverAt("1"));
+  const entry = cache.entryOf(serverAt("1")) as Entry;
+  cache.project(entry, serverAt("1", "guild"));
+  expect(hosts()).toEqual(["a", undefined]);
+  cache.observe(serverAt("2", "clan"));
+  cache.project(entry, undefined);
+  expect(hosts()).toEqual([undefined, "a"]);
 });

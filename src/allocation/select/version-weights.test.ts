@@ -56,6 +56,15 @@ test.each([
   expect([await newOf(5), await newOf(5)]).toEqual([first, then]);
 });
 
+test("a canary in a large fleet keeps its share when packing starts to prefer the old version", async () => {
+  // Skipping this many new servers gives the search for old ones a ranking of its own.
+  const { newOf, world } = await release(50, { new: 80, old: 15 });
+  await newOf(20);
+  const labels = { [FLEET_LABEL]: "arena", [GAMESERVERSET_LABEL]: "old" };
+  await world.make(...names(20).map((name) => serverOf(`first-${name}`, {}, labels)));
+  expect(Math.abs((await newOf(20)) - 10)).toBeLessThanOrEqual(2);
+});
+
 test("a selector that names a GameServerSet overrides a canary's weight", async () => {
   const { newOf } = await release(1, { new: 6, old: 6 });
   expect(await newOf(3, { selectors: [{ matchLabels: { [GAMESERVERSET_LABEL]: "new" } }, {}] })).toBe(3);
