@@ -1,10 +1,11 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { EVENTS, SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS } from "#api/multicluster/health-report.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { openFakeClusters, policyOf } from "#tests/controller-harness/fake-clusters.ts";
+import { withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
 import { decideProbed, MAX_PROBED_ENDPOINTS } from "./decide-probed.ts";
 
 async function reportsOf(client: Client): Promise<Record<string, unknown>> {
@@ -123,6 +124,28 @@ test("a replica deletes its report when it stops, and a new one deletes those of
   expect(Object.keys(await reportsOf(client))).toEqual(["first", "second"]);
   await stop();
   expect(Object.keys(await reportsOf(client))).toEqual(["second"]);
+});
+
+test("connections are closed when a policy changes, when it is deleted, and when the replica stops", async () => {
+  const all = ["changed", "deleted", "kept"];
+  const { clock, client, endpoint, stop } = await openFakeClusters(all);
+  const closed: string[] = [];
+  for (const name of [...all, "new"])
+    vi.spyOn(endpoint(name), "disconnect").mockImplementation(() => closed.push(name));
+  const patch = { spec: { connectionInfo: { allocationEndpoints: ["new"] } } };
+  await client.patch(GAMESERVERALLOCATIONPOLICIES, "default", "changed", { type: "merge", patch });
+  await client.delete(GAMESERVERALLOCATIONPOLICIES, "default", "deleted");
+  await clock.advance(3000);
+  expect(closed.splice(0).sort()).toEqual(["changed", "deleted"]);
+  await stop();
+  await clock.advance(3000);
+  expect([closed.sort(), Object.keys(await reportsOf(client))]).toEqual([["kept", "new"], []]);
+});
+
+test("a namespace's first policy is used before the cache has it", async () => {
+  const { client, send } = await openFakeClusters([], withoutWatchOf(GAMESERVERALLOCATIONPOLICIES.plural));
+  await client.create(GAMESERVERALLOCATIONPOLICIES, policyOf("near", 1));
+  expect(await send()).toMatchObject({ outcome: "near" });
 });
 
 test("a namespace with too many policies does not use up the probes of another", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
-import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { openFakeClusters, policyOf } from "#tests/controller-harness/fake-clusters.ts";
 
@@ -89,6 +89,16 @@ test("a repeat gets its server whatever its new latencies, and after the cluster
   expect(endpoint("eu").calls).toEqual([]);
   for (const { request } of endpoint("us").calls)
     expect(request.multiClusterSetting).toMatchObject({ enabled: false, latencies: [] });
+});
+
+test("a repeat that selects only other clusters is refused, and takes no second server", async () => {
+  const { endpoint, send } = await openFakeClusters(["eu", "us"]);
+  await send(KEY);
+  const { error } = await send({
+    ...KEY,
+    multiClusterSetting: { policySelector: { matchLabels: { [REGION_LABEL]: "us" } } },
+  });
+  expect([error?.message, endpoint("us").calls]).toEqual([expect.stringContaining("no selected policy names"), []]);
 });
 
 test("a pin that was written after its caller left is removed", async () => {

@@ -1,5 +1,6 @@
 /** Requests that belong in one cluster: those for a named match, and those for a world. */
 import { expect, test, vi } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
@@ -100,6 +101,42 @@ test.each([
   far.behavior = "refusing";
   await clock.advance(10_000);
   expect((await send(request)).ms).toBeLessThan(250);
+});
+
+test.each([
+  ["empty", "NO_SERVER"],
+  ["refusing", "UNAVAILABLE"],
+] as const)("a player who may be in a cluster that is %s is told %s", async (behavior, reason) => {
+  const { send, clock, endpoint } = await openFakeClusters(["far", "local"]);
+  endpoint("far").behavior = behavior;
+  await clock.advance(3000);
+  const { error, status } = await send({ selectors: withValue("players", "ana").slice(0, 1) });
+  expect((error?.reported ?? status?.errorInfo)?.reason).toBe(reason);
+});
+
+test("a key stays with a named match whose response was lost, and starts no other", async () => {
+  const { send, far } = await open();
+  const allocate = far.allocate.bind(far);
+  far.allocate = (request, ...rest) => {
+    far.behavior = request.idempotencyKey ? "failing" : "working";
+    return allocate(request, ...rest);
+  };
+  const { error } = await send({ ...orNew({ match: "m1" }), idempotencyKey: "k" });
+  expect(error?.reported).toEqual({ reason: "OUTCOME_UNKNOWN", metadata: { cluster: "far" } });
+  expect(far.calls.filter(({ request }) => request.gameServerSelectors.length > 1)).toEqual([]);
+});
+
+test("a key that was used here takes no second server in the cluster of a named match", async () => {
+  const { world, client, send, far } = await open();
+  const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };
+  const { status } = await send({ ...request, ...LOCAL_ONLY });
+  await client.patch(GAMESERVERS, "default", status?.gameServerName ?? "", {
+    type: "merge",
+    patch: { metadata: { labels: { match: null } } },
+  });
+  await world.settle();
+  expect((await send(request)).status).toMatchObject({ gameServerName: status?.gameServerName, replayed: true });
+  expect(far.calls.filter(({ request }) => request.idempotencyKey)).toEqual([]);
 });
 
 test("the search in a failed cluster does not use up the wait for a new server", async () => {
