@@ -120,6 +120,6 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   routes: inside(
     "allocation",
     ["route/{cluster-monitor,endpoint-health,multi-cluster-request}"],
-    ["route/!(decide*|forwarded-request.prop)", "keys/one-place", "matches/clusters/places"],
+    ["route/!(decide*|forwarded-request.prop)", "keys/one-place", "select/leaving-nodes"],
   ),
 };

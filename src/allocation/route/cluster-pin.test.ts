@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { statusError } from "#api/meta/status.ts";
 import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters, policyOf } from "#tests/controller-harness/fake-clusters.ts";
 
 const KEY = { idempotencyKey: "k" };
@@ -99,6 +102,25 @@ test("a repeat that selects only other clusters is refused, and takes no second 
     multiClusterSetting: { policySelector: { matchLabels: { [REGION_LABEL]: "us" } } },
   });
   expect([error?.message, endpoint("us").calls]).toEqual([expect.stringContaining("no selected policy names"), []]);
+});
+
+test("a key that cannot be recorded is not reported as a shortage of servers", async () => {
+  const error = statusError("Forbidden", 'cannot create resource "allocationkeys"');
+  const { endpoint, send } = await openFakeClusters(["near"], (real) =>
+    withFaults(real, ({ resource }) => (resource === "allocationkeys" ? { type: "refuse", error } : undefined)),
+  );
+  expect([(await send(KEY)).error?.reported.reason, endpoint("near").calls]).toEqual(["KEYS_UNAVAILABLE", []]);
+});
+
+test("a key that was used here takes no second server in another namespace of this cluster", async () => {
+  const { world, client, send } = await openFakeClusters(["local"]);
+  await world.make(serverOf("a"));
+  const patch = { spec: { connectionInfo: { namespace: "kube-system" } } };
+  await client.patch(GAMESERVERALLOCATIONPOLICIES, "default", "local", { type: "merge", patch });
+  await send({ ...KEY, multiClusterSetting: { enabled: false } });
+  const other = serverOf("b");
+  await client.create(GAMESERVERS, { ...other, metadata: { ...other.metadata, namespace: "kube-system" } });
+  expect((await send(KEY)).status).toMatchObject({ gameServerName: "a", replayed: true });
 });
 
 test("a pin that was written after its caller left is removed", async () => {

@@ -137,6 +137,24 @@ test("an outage that the probes explain later needs no trials", async () => {
   expect(state()).toBe("Healthy");
 });
 
+test("one failed probe does not excuse an endpoint whose test allocations fail", async () => {
+  const { probe, testAllocation, state, failCalls, hold } = await open();
+  await failCalls();
+  testAllocation.mockResolvedValueOnce(LOST);
+  for (const error of [undefined, new Error("refused"), undefined]) await probe(error);
+  await hold();
+  expect(state()).toBe("Recovering");
+});
+
+test("requests that cannot connect take an endpoint down, although its probes pass", async () => {
+  const { clock, health } = await open();
+  for (const _ of [1, 2, 3]) {
+    health.unreachable("refused");
+    await clock.advance(600);
+  }
+  expect(health.status).toMatchObject({ state: "Down", lastError: { message: "refused" } });
+});
+
 test("an endpoint that is down and still allocates is a reserve, until it cannot be reached", async () => {
   const { health, call, state, failCalls } = await open();
   await failCalls();
@@ -220,6 +238,12 @@ describe("a recovering endpoint", () => {
     void start(EMPTY, 20_000, 20_000);
     expect(health.standing).toBe("reserve");
     await clock.advance(500);
+    expect(health.standing).toBe("available");
+  });
+
+  test("takes the next request as soon as a trial has found no server", async () => {
+    const { health, call } = await recovering();
+    await call(EMPTY, 10);
     expect(health.standing).toBe("available");
   });
 

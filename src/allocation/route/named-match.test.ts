@@ -1,14 +1,18 @@
 /** Requests that belong in one cluster: those for a named match, and those for a world. */
 import { expect, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
-import { failure } from "../failure.ts";
-import { failed } from "../outcome.ts";
+import { failure, NO_SERVER } from "../failure.ts";
+import { failed, refused } from "../outcome.ts";
 
 const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
+const ONLY_LOCAL_IS_NEAR = {
+  multiClusterSetting: { latencies: [{ player: "ana", region: "local", ms: 10 }], maxLatencyMs: 100 },
+};
 const orNew = (labels: Record<string, string>): GameServerAllocationSpec => ({
   selectors: [{ gameServerState: "Allocated", matchLabels: labels }, { gameServerState: "Ready" }],
   metadata: { labels },
@@ -110,8 +114,31 @@ test.each([
   const { send, clock, endpoint } = await openFakeClusters(["far", "local"]);
   endpoint("far").behavior = behavior;
   await clock.advance(3000);
-  const { error, status } = await send({ selectors: withValue("players", "ana").slice(0, 1) });
-  expect((error?.reported ?? status?.errorInfo)?.reason).toBe(reason);
+  for (const setting of [{}, ONLY_LOCAL_IS_NEAR]) {
+    const { error, status } = await send({ selectors: withValue("players", "ana").slice(0, 1), ...setting });
+    expect((error?.reported ?? status?.errorInfo)?.reason).toBe(reason);
+  }
+});
+
+test.each([
+  ["has filled up", failure("ResourceExhausted", NO_SERVER)],
+  [
+    "knows the key from a call with the fallback",
+    failure("AlreadyExists", "reused", { info: { reason: "KEY_REUSED" } }),
+  ],
+])("a request goes on with its fallback if the cluster of its match %s", async (_, refusal) => {
+  const { send, far } = await open();
+  const allocate = far.allocate.bind(far);
+  far.allocate = async (request, ...rest) =>
+    request.idempotencyKey && request.gameServerSelectors.length === 1 ? refused(refusal) : allocate(request, ...rest);
+  const { outcome } = await send({ ...orNew({ match: "m1" }), idempotencyKey: "k" });
+  expect(outcome).toBe(refusal.code === "AlreadyExists" ? "far" : "local");
+});
+
+test("a dry run does not look for a match in another cluster", async () => {
+  const { send, far } = await open();
+  const { outcome } = await send({ ...orNew({ match: "m1" }), ...ONLY_LOCAL_IS_NEAR }, { dryRun: true });
+  expect([outcome, far.calls]).toEqual(["local", []]);
 });
 
 test("a key stays with a named match whose response was lost, and starts no other", async () => {
@@ -127,7 +154,10 @@ test("a key stays with a named match whose response was lost, and starts no othe
 });
 
 test("a key that was used here takes no second server in the cluster of a named match", async () => {
-  const { world, client, send, far } = await open();
+  const { world, client, send, endpoint } = await openFakeClusters(["near", "far", "local"]);
+  const [near, far] = [endpoint("near"), endpoint("far")];
+  await world.make(serverOf("idle"));
+  near.behavior = "empty";
   const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };
   const { status } = await send({ ...request, ...LOCAL_ONLY });
   await client.patch(GAMESERVERS, "default", status?.gameServerName ?? "", {
@@ -136,7 +166,9 @@ test("a key that was used here takes no second server in the cluster of a named 
   });
   await world.settle();
   expect((await send(request)).status).toMatchObject({ gameServerName: status?.gameServerName, replayed: true });
-  expect(far.calls.filter(({ request }) => request.idempotencyKey)).toEqual([]);
+  expect([...near.calls, ...far.calls].filter(({ request }) => request.idempotencyKey)).toEqual([]);
+  // Only the record of the local use is left.
+  expect((await client.list(ALLOCATIONKEYS)).items).toHaveLength(1);
 });
 
 test("the search in a failed cluster does not use up the wait for a new server", async () => {

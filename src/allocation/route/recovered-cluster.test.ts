@@ -58,6 +58,25 @@ test.each(["its link flaps", "its writes still hang"])("a waiting key stays out 
   expect(await send({ waitSeconds: 30, idempotencyKey: "key" }, { timeoutMs: 40_000 })).toMatchObject({ outcome: "a" });
 });
 
+test("a cluster that recovers without servers does not end the wait", async () => {
+  const { clock, endpoint, send } = await inOutage(["lost", "a"]);
+  clock.after(500, () => Object.assign(endpoint("lost"), { behavior: "empty" }));
+  clock.after(15_000, () => Object.assign(endpoint("a"), { behavior: "working" }));
+  expect(await send({ waitSeconds: 30 }, { timeoutMs: 40_000 })).toMatchObject({ outcome: "a" });
+});
+
+test("a wait does not flood clusters that all ignore it", async () => {
+  const { endpoint, send } = await inOutage(["a", "b"], 0);
+  for (const agones of ["a", "b"].map(endpoint)) {
+    const allocate = agones.allocate.bind(agones);
+    agones.allocate = (request, ...rest) => {
+      if (agones.calls.length > 20) agones.behavior = "working";
+      return allocate({ ...request, waitSeconds: 0 }, ...rest);
+    };
+  }
+  expect(await send({ waitSeconds: 30 }, { timeoutMs: 40_000 })).toMatchObject({ outcome: "ResourceExhausted" });
+});
+
 test("an outage elsewhere adds no calls to a cluster that ignores waits, as Agones does", async () => {
   const { endpoint, send } = await inOutage(["lost", "agones"]);
   const agones = endpoint("agones");
