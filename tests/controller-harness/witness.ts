@@ -175,6 +175,8 @@ export class Witness {
     const sameTemplate = sets.filter((each) => semanticEqual(each.spec.template, set.spec.template));
     if (sameTemplate.length > 1)
       this.violations.push(`fleet ${set.metadata.labels?.[FLEET_LABEL]} has one template twice`);
+    // An empty new set asks for nothing, even if the others have yet to shrink.
+    if (set.spec.replicas === 0) return;
     const sum = sets.reduce((total, { spec }) => total + spec.replicas, 0);
     const maxReplicas = this.#maxReplicas("fleets", fleet, at);
     const { rollingUpdate } = this.#fleets.get(fleet)?.spec.strategy ?? {};
