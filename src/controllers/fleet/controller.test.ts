@@ -24,14 +24,33 @@ test("a fleet that is being deleted creates no sets", async () => {
   expect(await sets(cache)).toEqual([]);
 });
 
-test("changed priorities are applied to the existing set", async () => {
+test("changes to priorities, scheduling and allocationOverflow are each applied to the existing set", async () => {
   const cache = await withLateCache(createFleetController);
   await cache.api.client.create(FLEETS, fleetOf("arena", 3));
   await cache.clock.advance(1000);
-  const priorities = [{ type: "Counter", key: "rooms", order: "Descending" }] as const;
-  await change(cache, (fleet) => ({ ...fleet, spec: { ...fleet.spec, priorities } }));
+  const changes: Partial<Fleet["spec"]>[] = [
+    { priorities: [{ type: "Counter", key: "rooms", order: "Descending" }] },
+    { scheduling: "Distributed" },
+    { allocationOverflow: { labels: { outdated: "true" } } },
+  ];
+  for (const spec of changes) {
+    await change(cache, (fleet) => ({ ...fleet, spec: { ...fleet.spec, ...spec } }));
+    await cache.clock.advance(1000);
+    expect(await sets(cache)).toMatchObject([{ spec }]);
+  }
+});
+
+test("a set that is being deleted is replaced by one with another name", async () => {
+  const cache = await withLateCache(createFleetController);
+  const { client } = cache.api;
+  await client.create(FLEETS, fleetOf("arena", 3));
   await cache.clock.advance(1000);
-  expect((await sets(cache)).map(({ spec }) => spec.priorities)).toEqual([priorities]);
+  const name = (await sets(cache))[0]?.metadata.name ?? "";
+  const patch = { metadata: { finalizers: ["studio/keep"] } };
+  await client.patch(GAMESERVERSETS, "default", name, { type: "merge", patch });
+  await client.delete(GAMESERVERSETS, "default", name);
+  await cache.clock.advance(1000);
+  expect((await sets(cache)).filter(({ metadata }) => !metadata.deletionTimestamp)).toHaveLength(1);
 });
 
 test("an owned set that is labelled with another fleet's name is left alone", async () => {
