@@ -90,7 +90,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   fleets: inside(
     "controllers",
     ["fleet/{controller,set-requests,rollout-observer,canary-counter,match-ends,match-tally,*-tracker}"],
-    ["fleet/!(decide*|releases.prop)"],
+    ["fleet/!(decide*|releases.prop)", "{fleet-rollout,launching-fleet}"],
   ),
   "start-failures": inside(
     "controllers",

@@ -5,7 +5,7 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { gameServerFromSet, gameServerSetFromFleet } from "#rules/fleet/children.ts";
 import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { type EmbeddedTestApi, gates } from "#tests/controller-harness/embedded-api.ts";
-import { withLateCache, withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
+import { type LateCache, withLateCache, withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
 import { createFleetController } from "./controller.ts";
 
 const setsOf = async ({ client }: EmbeddedTestApi): Promise<Readonly<Record<string, number>>> => {
@@ -150,5 +150,32 @@ test("a set that is deleted before it was ever cached is recreated", async () =>
   await api.client.delete(GAMESERVERSETS, "default", made);
   expect(await setsOf(api)).toEqual({});
   await clock.advance(5000);
+  expect(Object.values(await setsOf(api))).toEqual([2]);
+});
+
+test("a set that the fleet's status names is scaled before it is cached", async () => {
+  const { api, clock, hide, show } = await withLateCache(createFleetController);
+  for (const { plural } of [FLEETS, GAMESERVERSETS]) hide(plural);
+  // Another leader made the set and wrote the status.
+  const fleet = await createFleet(api, 5);
+  await createSet(api, fleet, "arena-first", 2);
+  const rollout = { revision: 1, gameServerSet: "arena-first" };
+  await api.client.updateStatus(FLEETS, { ...fleet, status: { ...fleet.status, rollout } } as Fleet);
+  show(FLEETS.plural);
+  await clock.advance(10_000);
+  expect(await setsOf(api)).toEqual({ "arena-first": 5 });
+});
+
+test("a set that another leader has just created is not created under a second name", async () => {
+  const { api, clock }: LateCache = await withLateCache(createFleetController, (client) => ({
+    ...client,
+    create: async (type, object) => {
+      if ((await client.list(type)).items.length === 0) await client.create(type, object);
+      await clock.sleep(100);
+      return client.create(type, object);
+    },
+  }));
+  await createFleet(api, 2);
+  await clock.advance(300);
   expect(Object.values(await setsOf(api))).toEqual([2]);
 });
