@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { gameServerSetFromFleet } from "#rules/fleet/children.ts";
-import { changeObject, fleetOf } from "#tests/controller-harness/changes.ts";
+import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { type LateCache, withLateCache } from "#tests/controller-harness/late-cache.ts";
 import { createFleetController } from "./controller.ts";
@@ -22,6 +22,20 @@ test("a fleet that is being deleted creates no sets", async () => {
   await cache.api.client.delete(GAMESERVERSETS, "default", made?.metadata.name ?? "");
   await cache.clock.advance(30_000);
   expect(await sets(cache)).toEqual([]);
+});
+
+test("a paused fleet that loses its set does not release its held template", async () => {
+  const cache = await withLateCache(createFleetController);
+  await cache.api.client.create(FLEETS, fleetOf("arena", 3));
+  await cache.clock.advance(1000);
+  const [made] = await sets(cache);
+  await change(cache, (fleet) => ({ ...fleet, spec: { ...fleet.spec, paused: true, template: templateOf("2") } }));
+  await cache.api.client.delete(GAMESERVERSETS, "default", made?.metadata.name ?? "");
+  await cache.clock.advance(5000);
+  expect(JSON.stringify(await sets(cache))).not.toContain("game:2");
+  await change(cache, (fleet) => ({ ...fleet, spec: { ...fleet.spec, paused: false } }));
+  await cache.clock.advance(1000);
+  expect(JSON.stringify(await sets(cache))).toContain("game:2");
 });
 
 test("changes to priorities, scheduling and allocationOverflow are each applied to the existing set", async () => {
