@@ -3,7 +3,7 @@
  * score. Without files, it mutates the decision and selection files that differ from REF (default: main), or whose tests do.
  *
  * `npm run test:mutation -- --stateful [GROUP…]`: does the same for the statements and conditions of the classes in stateful.ts.
- * With `--survivors`, either form repeats only the mutants that its last run did not detect.
+ * With `--survivors`, either form tries the last run's survivors against the test files that have changed since.
  *
  * `npm run test:mutation -- --planted [NAME…]`: checks that the simulation finds the bugs in planted-bugs.ts.
  */

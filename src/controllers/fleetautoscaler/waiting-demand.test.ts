@@ -46,7 +46,7 @@ test("a webhook is called at once with the sum of all AllocationDemands as waiti
   expect(await bench.sizeOf("arena")).toBe(0);
 });
 
-test("demand passes over the fleets that cannot grow, and stays in its namespace", async () => {
+test("demand skips the fleets that cannot grow, and stays in its namespace", async () => {
   const bench = await start();
   await bench.namespace("other");
   await bench.fleet("foreign", 0, "other");
