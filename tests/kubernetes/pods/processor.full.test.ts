@@ -14,7 +14,8 @@ import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous
 
 const cluster = await PodCluster.connect();
 const OLD = PREVIOUS_RELEASES.find(({ version }) => version === "0.6.0") ?? assert.fail();
-const SERVERS = 12;
+/** No server becomes Ready during a controller's election, so these must last for all the measured requests. */
+const SERVERS = 24;
 const OUTAGE_MS = 20_000;
 /** Well below the 15 s of an election, with room for a busy machine. The simulation checks the bound of 2 s. */
 const WITHOUT_ELECTION_MS = 6000;
