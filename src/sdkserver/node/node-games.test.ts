@@ -10,6 +10,7 @@ import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
 import { streamStateOf } from "#rules/gameserver/sdk-streams.ts";
 import { FORWARDER_NAME } from "#rules/pod/node-sdk.ts";
 import { silentLogger } from "#runtime/logger.ts";
@@ -112,12 +113,15 @@ test("a second instance touches no game while the first one runs", async () => {
   await node.whoIs(A);
   const stopFirst = node.stop;
   let attempts = 0;
-  node.requests.length = 0;
-  const second = node.start({ log: { ...silentLogger, info: () => void attempts++ } });
+  // It has its own client, because the first instance may renew its watch meanwhile.
+  const requests: unknown[] = [];
+  const client = withFaults(node.client, ({ resource }) => void requests.push(resource));
+  const second = node.start({ client, log: { ...silentLogger, info: () => void attempts++ } });
   while (attempts < 3) await node.clock.advance(100);
-  expect(node.requests).toEqual([]);
+  expect(requests).not.toContain("gameservers");
   await stopFirst();
   await node.during(second, 50);
+  expect(requests).toContain("gameservers");
 });
 
 test("a restart does not shorten or repeat the initial delay of the health checks", async () => {
