@@ -6,6 +6,7 @@ import { isActive, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { printable } from "#api/meta/printable.ts";
+import { gamePorts, portAdvice } from "#diagnosis/host/game-ports.ts";
 import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
@@ -14,7 +15,6 @@ import type { SilenceAdvice } from "#operations/silent-game.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
 import type { WrapperOptions } from "#wrapper/options.ts";
 import { lastQueryProblem, noAnswerLine, SEARCHED_LINES } from "#wrapper/player-log.ts";
-import { gamePorts, portAdvice } from "./run-ports.ts";
 
 const LAST_LINES = 10;
 const MAX_LINE_LENGTH = 300;

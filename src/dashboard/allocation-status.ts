@@ -2,10 +2,10 @@
 
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
-import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
-import { matchesAny, type Requests } from "#operations/allocation-status/decide-requests.ts";
-import { withStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
-import { snapshotOf } from "#operations/allocation-status/snapshot.ts";
+import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
+import { matchesAny, type Requests } from "#diagnosis/allocations/decide-requests.ts";
+import { withStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { snapshotOf } from "#diagnosis/allocations/snapshot.ts";
 import { type AllocationStatus, explainsState } from "#rules/allocation/allocation-status.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
 import { fleetKey } from "#rules/fleet/children.ts";

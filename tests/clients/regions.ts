@@ -19,9 +19,9 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
 import { createLoadController } from "#controllers/allocation/load-controller.ts";
+import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
+import { listNamespace, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
-import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
-import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
 import { silentLogger as log } from "#runtime/logger.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { AllocationDemand } from "#api/allocation/coordination.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { decideRequests } from "#operations/allocation-status/decide-requests.ts";
+import { decideRequests } from "#diagnosis/allocations/decide-requests.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";

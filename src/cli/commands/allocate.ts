@@ -192,7 +192,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
   });
   let info: ErrorInfo | undefined;
   const causeLines = (): Promise<string[]> =>
-    explainRefusal(session, connection.client, { namespace, spec: flagged.spec ?? {}, info });
+    explainRefusal(session, connection, { namespace, spec: flagged.spec ?? {}, info });
   const state = await sending.then(
     (sent) => {
       info = GAMESERVERALLOCATIONS.decode(sent as JsonObject).status?.errorInfo;

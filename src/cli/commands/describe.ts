@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import type { KubeObject } from "#api/meta/object.ts";
+import { recordMatcher } from "#diagnosis/ends/ended-servers.ts";
 import { StadionError } from "#operations/errors.ts";
 import { type AnyResource, isResource, Resources } from "#operations/resources.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -10,7 +11,6 @@ import { RelatedObjects } from "../describe/related.ts";
 import { oneByOne } from "../one-by-one.ts";
 import type { ShowOptions } from "../printers.ts";
 import type { Session } from "../session.ts";
-import { recordMatcher } from "../why/ended-servers.ts";
 import { checkNameOptions, isClusterKind, nothing } from "./get.ts";
 
 type DescribeOptions = Omit<ShowOptions, "output">;

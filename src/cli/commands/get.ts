@@ -3,6 +3,8 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
+import { type EndedServer, findEnded, isAboutMatch, recordMatcher } from "#diagnosis/ends/ended-servers.ts";
+import { type Source, sourceOf, whatIsKept } from "#diagnosis/source.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -14,15 +16,7 @@ import { isTable, type Output, TABLE } from "../output.ts";
 import { hasOwnColumns } from "../own-columns.ts";
 import { addShowOptions, printerFor, type ShowOptions, writeResult } from "../printers.ts";
 import type { Session } from "../session.ts";
-import {
-  describeOmitted,
-  type EndedServer,
-  endedTable,
-  findEnded,
-  isAboutMatch,
-  recordMatcher,
-} from "../why/ended-servers.ts";
-import { type Source, sourceOf, whatIsKept } from "../why/source.ts";
+import { describeOmitted, endedTable } from "../why/ended-table.ts";
 import { getClusters } from "./get-clusters.ts";
 
 /** `get`: prints objects of any kind as a server-side table, JSON, YAML or a JSONPath template. */

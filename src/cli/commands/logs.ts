@@ -1,15 +1,15 @@
 import type { Command } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { describeLaunch } from "#diagnosis/explain/launch.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
-import { describeLaunch } from "../describe/launch.ts";
 import { copyLog, type LogContext, type LogOptions } from "../logs/copy-log.ts";
 import { printFleetLogs } from "../logs/fleet-logs.ts";
 import { printSelectedLogs } from "../logs/selected-logs.ts";
-import { type MatchOptions, withMatchOptions } from "../match/find-match.ts";
 import { printMatchLog } from "../match/match-log.ts";
+import { type MatchOptions, withMatchOptions } from "../match/match-options.ts";
 import type { Session } from "../session.ts";
 
 /** `logs`: prints a game server's output. */

@@ -9,6 +9,8 @@ import { protocolsOf } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
+import { isGameWarning, printGameWarnings } from "#diagnosis/explain/warnings.ts";
+import { checkAddresses, pidOf } from "#diagnosis/host/game-ports.ts";
 import type { Client } from "#kube/client.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
@@ -40,9 +42,7 @@ import {
 import { oneLine, textTable } from "../output.ts";
 import { failedReleaseAdvice, unmetCondition } from "../run-advice.ts";
 import { chooseRunImage, describeReplacedGame, forgetRunImages, isRunImage } from "../run-images.ts";
-import { checkAddresses, pidOf } from "../run-ports.ts";
 import type { Session } from "../session.ts";
-import { isGameWarning, printGameWarnings } from "../why/warnings.ts";
 
 interface RunOptions extends GameOptions {
   readonly namespace: string;

@@ -7,16 +7,18 @@ import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
+import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
+import { isDown } from "#diagnosis/allocations/decide-request-cause.ts";
+import { withStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { readLostTrust } from "#diagnosis/allocations/lost-trust.ts";
+import { listDetails, listOptional, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
+import { findFixedPorts } from "#diagnosis/host/fixed-port.ts";
+import { sourceOf } from "#diagnosis/source.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { type AgentContainer, type AgentIdentity, type AgentPort, isSilent } from "#local/agent.ts";
 import { type ClusterWarning, clusterWarnings } from "#local/manifest-support/cluster-warnings.ts";
 import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
-import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
-import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
-import { withStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
-import { readLostTrust } from "#operations/allocation-status/lost-trust.ts";
-import { listDetails, listOptional, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
@@ -28,7 +30,6 @@ import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { autoscalerWarnings } from "../status/autoscaler-warnings.ts";
 import { type AvoidedServers, countAvoided, describeAvoided } from "../status/avoided-servers.ts";
-import { findFixedPorts } from "../status/fixed-port.ts";
 import { orphanedSetWarnings } from "../status/orphaned-sets.ts";
 import { describeUpgrade, type UpgradeStatus, upgradeStatus } from "../status/pending-upgrade.ts";
 import { describeAllocations, progressOf } from "../status/print-allocations.ts";
@@ -183,7 +184,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   };
   if (output === "json" || output === "yaml") session.terminal.out(await formatted(report, output));
   else {
-    const fixedPorts = await findFixedPorts(session, client, allocations.causes, fleets);
+    const fixedPorts = await findFixedPorts(sourceOf(session, connection), allocations.causes, fleets);
     if (missing.length === 0)
       terminal.out(
         `${describeAllocations(allocations, fleets, details.sets, session.commandPrefix, fixedPorts).join("\n\n")}\n`,

@@ -1,18 +1,20 @@
 import type { Command } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { describeStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
+import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { findEnded } from "#diagnosis/ends/ended-servers.ts";
+import { explainFleet, explainServer } from "#diagnosis/explain/explain.ts";
+import { explainMatch } from "#diagnosis/explain/explain-match.ts";
+import { sourceOf, whatIsKept } from "#diagnosis/source.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
-import { type MatchOptions, withMatchOptions } from "../match/find-match.ts";
+import { lastMatchOutput } from "../match/match-log.ts";
+import { findNamedMatch, type MatchOptions, withMatchOptions } from "../match/match-options.ts";
 import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";
-import { findEnded, MAX_SHOWN } from "../why/ended-servers.ts";
-import { explainFleet, explainServer } from "../why/explain.ts";
-import { explainMatch } from "../why/explain-match.ts";
+import { MAX_SHOWN } from "../why/ended-table.ts";
 import { formatExplanation } from "../why/format.ts";
-import { sourceOf, whatIsKept } from "../why/source.ts";
 
 /** A name that can be a label value, as those of game servers and fleets must. */
 const NAME = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
@@ -63,7 +65,10 @@ async function reportStoreFailure(session: Session, output: OutputFormat): Promi
 
 async function whyMatch(session: Session, options: WhyOptions): Promise<void> {
   await using connection = session.connect();
-  await print(session, await explainMatch(session, connection, options), options.output);
+  const source = sourceOf(session, connection);
+  const match = await findNamedMatch(source, options);
+  const log = await lastMatchOutput(session, connection, match);
+  await print(session, await explainMatch(source, match, log), options.output);
 }
 
 async function print(

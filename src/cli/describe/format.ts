@@ -13,11 +13,11 @@ import { formatDuration } from "#api/meta/duration.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
+import { describeLaunch } from "#diagnosis/explain/launch.ts";
 import { imagesOf } from "#operations/images.ts";
 import { describeReuse } from "#rules/gameserver/reuse.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/match/seats.ts";
 import { listedValue, oneLine, textTable, withEscapes } from "../output.ts";
-import { describeLaunch } from "./launch.ts";
 import type { Related } from "./related.ts";
 
 const MAX_EVENTS = 20;

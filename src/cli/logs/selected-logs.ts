@@ -2,9 +2,10 @@
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import { type EndedServer, findEnded, isAboutMatch } from "#diagnosis/ends/ended-servers.ts";
+import { type Source, sourceOf, whatIsKept } from "#diagnosis/source.ts";
 import { oneByOne } from "../one-by-one.ts";
-import { describeOmitted, type EndedServer, findEnded, isAboutMatch, MAX_SHOWN } from "../why/ended-servers.ts";
-import { type Source, sourceOf, whatIsKept } from "../why/source.ts";
+import { describeOmitted, MAX_SHOWN } from "../why/ended-table.ts";
 import { copyLog, type LogContext } from "./copy-log.ts";
 import { printLines } from "./print-lines.ts";
 

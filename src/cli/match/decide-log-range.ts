@@ -1,5 +1,6 @@
 /** Which lines of a Pod's log belong to a match. All times are by the node's clock, in milliseconds since the epoch. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isLatestMatch } from "#diagnosis/ends/decide-host.ts";
 import { isLaunching } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import type { Boundary } from "#rules/match/log-boundary.ts";
@@ -18,10 +19,6 @@ export interface LogRange {
 
 /** `shared`: the game printed for other matches at the same time. `unknown`: a boundary is missing. */
 export type NoRange = "shared" | "unknown";
-
-/** True if the server runs the match, or has ended in it. A world keeps its match UID while its game stops. */
-export const isLatestMatch = (server: GameServer, matchUid: string): boolean =>
-  readMatch(server).uid === matchUid && readMatch(server).isOfThisRun;
 
 /** `boundaries` are those of one server, oldest first. An SDK server repeats the last of them when it restarts. */
 export function decideRange(boundaries: readonly TimedBoundary[], matchUid: string): LogRange | NoRange {

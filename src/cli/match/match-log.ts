@@ -1,14 +1,17 @@
 /** The output of one match, on either kind of cluster. */
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
+import type { FoundMatch } from "#diagnosis/ends/find-match.ts";
+import type { MatchOutput } from "#diagnosis/explain/explain-match.ts";
+import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES, sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
 import { openLog } from "#operations/logs.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import { printLine, splitLines } from "../logs/print-lines.ts";
 import type { Session } from "../session.ts";
-import { sourceOf } from "../why/source.ts";
-import { type FoundMatch, findMatch, type MatchOptions } from "./find-match.ts";
+import { findNamedMatch, type MatchOptions } from "./match-options.ts";
 import { NoMatchLog } from "./no-match-log.ts";
 import { lastOf, type MatchLogOptions, podMatchLog } from "./pod-match-log.ts";
 
@@ -39,11 +42,7 @@ function explainRefusal(error: unknown): never {
 }
 
 /** The cause, and where else to look. */
-export function describeMissingLog(
-  { commandPrefix }: Session,
-  match: FoundMatch,
-  { code, message }: NoMatchLog,
-): string {
+function describeMissingLog({ commandPrefix }: Session, match: FoundMatch, { code, message }: NoMatchLog): string {
   const { gameServerName, namespace, region, ending } = match;
   const server = oneLine(gameServerName) + namespaceFlag(namespace);
   if (code === "shared" || code === "unknown")
@@ -54,6 +53,19 @@ export function describeMissingLog(
   return `${message}. It ran on game server ${oneLine(gameServerName)}`;
 }
 
+/** The last lines of a match, for `why`. */
+export function lastMatchOutput(session: Session, connection: Connection, match: FoundMatch): Promise<MatchOutput> {
+  const signal = AbortSignal.any([session.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)]);
+  return Array.fromAsync(matchLog(session, connection, match, { tail: MAX_OUTPUT_LINES }, signal)).then(
+    (lines) => ({ hasLog: true, output: lines.join("\n").slice(-MAX_OUTPUT_LENGTH).toWellFormed() || undefined }),
+    (error: unknown) => ({
+      hasLog: false,
+      output: match.ending?.output,
+      logProblem: error instanceof NoMatchLog ? describeMissingLog(session, match, error) : messageOf(error),
+    }),
+  );
+}
+
 /** `logs --match-id`. */
 export async function printMatchLog(
   session: Session,
@@ -61,7 +73,7 @@ export async function printMatchLog(
   options: MatchOptions & MatchLogOptions,
 ): Promise<void> {
   const { terminal } = session;
-  const match = await findMatch(session, connection, options);
+  const match = await findNamedMatch(sourceOf(session, connection), options);
   let hasPrinted = false;
   try {
     for await (const line of matchLog(session, connection, match, options)) {

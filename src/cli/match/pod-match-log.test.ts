@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { FoundMatch } from "#diagnosis/ends/find-match.ts";
 import type { TransportRequest } from "#kube/transport/transport.ts";
 import { BOUNDARY_MESSAGE } from "#rules/match/log-boundary.ts";
 import { readMatch } from "#rules/match/read.ts";
-import type { FoundMatch } from "./find-match.ts";
 import type { PodSource } from "./pod-lines.ts";
 import { podMatchLog } from "./pod-match-log.ts";
 

@@ -5,13 +5,14 @@ import { PODS } from "#api/core/resources.ts";
 import { runLine } from "#api/core/supervision.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import { isLatestMatch } from "#diagnosis/ends/decide-host.ts";
+import { type FoundMatch, serverOf } from "#diagnosis/ends/find-match.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { isBetweenMatches, readMatch } from "#rules/match/read.ts";
 import { allocationIdOf } from "#rules/match/write-ids.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { decideLatestRange, decideRange, isLatestMatch, type LogRange, type NoRange } from "./decide-log-range.ts";
-import { type FoundMatch, serverOf } from "./find-match.ts";
+import { decideLatestRange, decideRange, type LogRange, type NoRange } from "./decide-log-range.ts";
 import { NoMatchLog } from "./no-match-log.ts";
 import { gameLines, type PodSource, readBoundaries, type TimedLine } from "./pod-lines.ts";
 

@@ -4,6 +4,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
+import { printGameWarnings } from "#diagnosis/explain/warnings.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
@@ -19,7 +20,6 @@ import {
 } from "#rules/fleet/rollout.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
-import { printGameWarnings } from "../why/warnings.ts";
 
 const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 1_000;

@@ -2,6 +2,7 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
+import { FIXED_PORT, type FixedPorts } from "#diagnosis/host/fixed-port.ts";
 import {
   type AllocationStatus,
   CAUSE_NAMES,
@@ -11,7 +12,6 @@ import {
 } from "#rules/allocation/allocation-status.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
 import { oneLine, textTable } from "../output.ts";
-import { FIXED_PORT, type FixedPorts } from "./fixed-port.ts";
 
 const MAX_CAUSES = 4;
 

@@ -3,16 +3,17 @@
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { CANNOT_SAVE } from "#api/meta/store-failure.ts";
-import type { Reader } from "#kube/client.ts";
+import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
+import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { listNamespace, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
+import { findFixedPorts } from "#diagnosis/host/fixed-port.ts";
+import { sourceOf } from "#diagnosis/source.ts";
+import type { Connection } from "#local/connection.ts";
 import { reasonLines } from "#operations/allocation-failure.ts";
-import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
-import { describeStoreFailure } from "#operations/allocation-status/decide-store-failure.ts";
-import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";
-import { findFixedPorts } from "./fixed-port.ts";
 import { causeLines } from "./print-allocations.ts";
 
 interface Refusal {
@@ -37,25 +38,27 @@ export function storeFailureLine(info: ErrorInfo | undefined): string | undefine
 }
 
 /** Empty if the user may only allocate, or if the cause is not known. */
-export async function explainRefusal(session: Session, client: Reader, refusal: Refusal): Promise<string[]> {
+export async function explainRefusal(session: Session, connection: Connection, refusal: Refusal): Promise<string[]> {
   const { spec, info } = refusal;
   const isMultiCluster = spec.multiClusterSetting?.enabled;
   const outcome = info && isTooFar(info) ? "TooFar" : OUTCOMES[info?.reason ?? "NO_SERVER"];
   if (!outcome || (outcome === "Failed" && !isMultiCluster)) return reasonLines(info);
   // Only the allocator knows what happened in other clusters.
-  return [...(isMultiCluster ? reasonLines(info) : []), ...(await localCause(session, client, refusal, outcome))];
+  return [...(isMultiCluster ? reasonLines(info) : []), ...(await localCause(session, connection, refusal, outcome))];
 }
 
 async function localCause(
   session: Session,
-  client: Reader,
+  connection: Connection,
   { namespace, spec }: Refusal,
   outcome: RequestKind["outcome"],
 ): Promise<string[]> {
   const { fleet, selectors } = targetOf(spec);
   if (outcome === "NoServer" && selectors.length === 0)
     return ["Cause: The request only joins a running match, and none that it selects takes players."];
-  const objects = await listNamespace(client, namespace, selectors.length === 1 ? fleet : undefined).catch(() => {});
+  const objects = await listNamespace(connection.client, namespace, selectors.length === 1 ? fleet : undefined).catch(
+    () => {},
+  );
   if (!objects) return [];
   const now = clock.now();
   const multiCluster = spec.multiClusterSetting?.enabled;
@@ -78,7 +81,7 @@ async function localCause(
   // The error already says that.
   if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));
-  const fixedPorts = await findFixedPorts(session, client, [cause], objects.fleets);
+  const fixedPorts = await findFixedPorts(sourceOf(session, connection), [cause], objects.fleets);
   return [...causeLines("Cause", cause, session.commandPrefix, fixedPorts), ...(canWait ? waitHint(cause, spec) : [])];
 }
 

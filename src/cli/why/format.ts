@@ -4,14 +4,14 @@ import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
+import type { FleetExplanation, ServerExplanation } from "#diagnosis/explain/explain.ts";
+import type { MatchExplanation } from "#diagnosis/explain/explain-match.ts";
+import type { Remedy } from "#diagnosis/explain/remedy.ts";
+import { FIXED_PORT } from "#diagnosis/host/fixed-port.ts";
+import { MAX_OUTPUT_LINES } from "#diagnosis/source.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
 import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
 import { textTable } from "../output.ts";
-import { FIXED_PORT } from "../status/fixed-port.ts";
-import type { FleetExplanation, ServerExplanation } from "./explain.ts";
-import type { MatchExplanation } from "./explain-match.ts";
-import type { Remedy } from "./remedy.ts";
-import { MAX_OUTPUT_LINES } from "./source.ts";
 
 const MAX_ROWS = 10;
 

@@ -4,16 +4,16 @@ import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { notFound } from "#api/meta/status.ts";
+import { endingOfEvents } from "#diagnosis/ends/event-ending.ts";
+import { adviceFor } from "#diagnosis/explain/advice.ts";
+import type { MatchExplanation } from "#diagnosis/explain/explain-match.ts";
+import { allSeatsExpired } from "#diagnosis/explain/unplayed.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import { NONE_CONFIRMED } from "#rules/match/seats.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
-import { adviceFor } from "./advice.ts";
-import { endingOfEvents } from "./event-ending.ts";
-import type { MatchExplanation } from "./explain-match.ts";
 import { formatExplanation } from "./format.ts";
-import { allSeatsExpired } from "./unplayed.ts";
 
 const time = (minute: number): string => `2030-01-01T00:${String(minute).padStart(2, "0")}:00Z`;
 

@@ -4,12 +4,12 @@ import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { GAME_EXITED, LATE_INITIAL_VALUE, PORT_TAKEN, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
 import { generatedName } from "#api/meta/names.ts";
+import { oneLine } from "#api/meta/printable.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { OutageOptions } from "#operations/outage.ts";
 import { matchSuffix, UPDATE_LIST_WITH_SEATS } from "#rules/match/seats.ts";
-import type { FoundMatch } from "../match/find-match.ts";
-import { oneLine } from "../output.ts";
+import type { FoundMatch } from "../ends/find-match.ts";
 
 /** Each warning begins with its server's name. A list is absent if it would be empty. */
 export interface Warnings {

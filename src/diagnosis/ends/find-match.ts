@@ -1,5 +1,4 @@
 /** Finds the match that an ID names: the running one, or else the latest. */
-import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
@@ -8,32 +7,19 @@ import { order } from "#api/meta/object-order.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { isUnavailable, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
-import type { Connection } from "#local/connection.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
 import { MATCH_LABEL, matchLabelOf } from "#rules/match/names.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { FLEET_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
-import type { Session } from "../session.ts";
-import { recordedEndings, type Source, sourceOf } from "../why/source.ts";
+import { recordedEndings, type Source } from "../source.ts";
 
-export interface MatchOptions {
+export interface MatchName {
   readonly namespace: string;
-  readonly matchId?: string;
-  readonly fleet?: string;
+  readonly matchId: string;
+  readonly fleet?: string | undefined;
 }
-
-export const withMatchOptions = (command: Command): Command =>
-  command
-    .option("--match-id <id>", "only the match with this ID, running or ended", readableBy(notEmpty))
-    .option("--fleet <name>", "with --match-id, the match's fleet; needed if several use the ID", readableBy(notEmpty))
-    .hook("preAction", () => {
-      const { fleet, matchId } = command.opts<MatchOptions>();
-      if (fleet && !matchId)
-        throw new StadionError("Usage", `--fleet needs --match-id. For the fleet itself, specify fleet/${fleet}`);
-    });
 
 /** The fields have the names and formats of the match service. */
 interface Trace {
@@ -60,19 +46,16 @@ export interface FoundMatch extends Trace {
 }
 
 /** Throws `StadionError` if there is no trace of the match. */
-export async function findMatch(session: Session, connection: Connection, options: MatchOptions): Promise<FoundMatch> {
-  const { namespace, matchId = "" } = options;
-  const fleet = options.fleet && withoutKind(options.fleet, FLEET_KINDS);
-  const source = sourceOf(session, connection);
+export async function findMatch(source: Source, { namespace, matchId, fleet }: MatchName): Promise<FoundMatch> {
   const label = matchLabelOf(matchId);
   const request = { namespace, matchId, fleet };
   const [current, records, allLogged] = await Promise.all([
-    callMatches(connection.transport, "getMatch", request, session.signal).then(
+    callMatches(source.transport, "getMatch", request, source.signal).then(
       (match) => match as unknown as Trace,
       (error: unknown) => withoutService(source, error),
     ),
     recordedEndings(source, namespace),
-    loggedMatches(session, source),
+    loggedMatches(source),
   ]);
   const logged = allLogged.filter((each) => each.namespace === namespace && each.matchLabels.includes(label));
   const endings = records.map(({ ending }) => ending);
@@ -120,8 +103,8 @@ function withoutService({ warn }: Source, error: unknown): undefined {
   else if (errorInfoIn(error)?.reason !== "MATCH_NOT_FOUND") throw error;
 }
 
-async function loggedMatches({ agent }: Session, { isLocal, warn }: Source): Promise<readonly LoggedMatch[]> {
-  if (!isLocal) return [];
+async function loggedMatches({ agent, warn }: Source): Promise<readonly LoggedMatch[]> {
+  if (!agent) return [];
   return agent.matches().catch((error: unknown) => {
     warn(`cannot read the kept logs: ${messageOf(error)}`);
     return [];

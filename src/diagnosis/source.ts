@@ -1,25 +1,35 @@
 /** Reads the traces that game servers leave. One that cannot be read leaves the others intact. */
 
 import { text } from "node:stream/consumers";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
-import type { AgentEndedPod } from "#local/agent.ts";
-import type { Connection } from "#local/connection.ts";
+import type { Transport } from "#kube/transport/transport.ts";
+import type { AgentEndedPod, AgentPort } from "#local/agent.ts";
 import { openLog } from "#operations/logs.ts";
-import { gamePorts } from "../run-ports.ts";
-import type { Session } from "../session.ts";
-import { findFixedPort } from "../status/fixed-port.ts";
+import { gamePorts } from "./host/game-ports.ts";
 
 export const MAX_OUTPUT_LINES = 20;
 export const MAX_OUTPUT_LENGTH = 4096;
 export const LOG_TIMEOUT_MS = 5000;
 
+/** The command that asks. */
+interface Caller {
+  /** Set unless the cluster is a local one. */
+  readonly kubernetes: object | undefined;
+  readonly agent: AgentPort;
+  readonly signal: AbortSignal;
+  readonly warn: (message: string) => void;
+}
+
 export interface Source {
   readonly client: Reader;
+  readonly transport: Transport;
+  readonly signal: AbortSignal;
+  /** Only a local cluster has one. */
+  readonly agent: AgentPort | undefined;
   /** Only the local cluster keeps the logs of ended servers. */
   readonly isLocal: boolean;
   /** Reports evidence that could not be read, once. */
@@ -28,7 +38,6 @@ export interface Source {
   readonly keptLogs: () => Promise<readonly AgentEndedPod[]>;
   /** Where a server's game listens, such as `TCP/7000`. Only the local cluster can tell. */
   readonly openPorts: (server: GameServer) => Promise<readonly string[]>;
-  readonly fixedPort: (fleet: Fleet) => Promise<string | undefined>;
   /** The last lines of the newest Pod with this name. Undefined if it has no log. */
   readonly log: (
     namespace: string,
@@ -40,11 +49,11 @@ export interface Source {
   readonly tail: (namespace: string, name: string, container?: string) => Promise<string | undefined>;
 }
 
-export function sourceOf(session: Session, { client, transport }: Connection): Source {
+export function sourceOf(session: Caller, { client, transport }: Pick<Source, "client" | "transport">): Source {
   const isLocal = !session.kubernetes;
   const warnings = new Set<string>();
   const warn = (message: string): void => {
-    if (!warnings.has(message)) session.terminal.err(`Warning: ${message}`);
+    if (!warnings.has(message)) session.warn(message);
     warnings.add(message);
   };
   let logs: Promise<readonly AgentEndedPod[]> | undefined = isLocal ? undefined : Promise.resolve([]);
@@ -56,6 +65,9 @@ export function sourceOf(session: Session, { client, transport }: Connection): S
   };
   return {
     client,
+    transport,
+    signal: session.signal,
+    agent: isLocal ? session.agent : undefined,
     isLocal,
     warn,
     keptLogs: () => {
@@ -66,7 +78,6 @@ export function sourceOf(session: Session, { client, transport }: Connection): S
       return logs;
     },
     openPorts: async (server) => (isLocal ? gamePorts(server, await session.agent.containers().catch(() => [])) : []),
-    fixedPort: (fleet) => findFixedPort(session, client, fleet),
     log,
     tail: async (namespace, name, container) =>
       (await log(namespace, name, container, MAX_OUTPUT_LINES))?.slice(-MAX_OUTPUT_LENGTH).toWellFormed(),

@@ -3,9 +3,9 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { describeFailedStop } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { emptySeconds, lastQueryProblem, noAnswerLine, SEARCHED_LINES, silentSeconds } from "#wrapper/player-log.ts";
+import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import type { Remedy } from "./remedy.ts";
-import type { Source } from "./source.ts";
 
 const SILENT_ADVICE =
   "Look for a hang in the game's output. If it was only busy, as with a map change or a save, raise --max-silent-seconds.";

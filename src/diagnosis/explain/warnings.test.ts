@@ -3,7 +3,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { matchSuffix } from "#rules/match/seats.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
-import type { FoundMatch } from "../match/find-match.ts";
+import type { FoundMatch } from "../ends/find-match.ts";
 import { warningsOfMatch } from "./warnings.ts";
 
 /** As the SDK server of 0.6.0 records it. */

@@ -9,7 +9,13 @@ import { addressCheck, BIND_GRACE_MS, closedPorts } from "#local/manifest-suppor
 import { systemClock } from "#runtime/clock.ts";
 import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
 import { membersOf } from "#runtime/socket-owner.ts";
-import type { GameOptions } from "./game-options.ts";
+
+/** The options of `run` that the advice refers to. */
+interface PortOptions {
+  readonly protocol: string;
+  readonly readyOnPort?: number | boolean | undefined;
+  readonly parameter?: unknown;
+}
 
 const POLL_MS = 50;
 const MAX_NAMED = 5;
@@ -33,11 +39,7 @@ export async function gamePorts(server: GameServer, containers: readonly AgentCo
 }
 
 /** Says where the game listens in place of `port`, and what to change. Empty if there is nothing to say. */
-export function portAdvice(
-  open: readonly string[],
-  port: number,
-  { protocol, readyOnPort }: Pick<GameOptions, "protocol" | "readyOnPort">,
-): string {
+export function portAdvice(open: readonly string[], port: number, { protocol, readyOnPort }: PortOptions): string {
   if (open.length === 0 || protocolsOf(protocol).every((each) => open.includes(`${each}/${port}`))) return "";
   const [other] = open.find((each) => each.endsWith(`/${port}`))?.split("/") ?? [];
   if (other && protocol === "TCPUDP")
@@ -54,7 +56,7 @@ export function portAdvice(
     .join(" ");
 }
 
-const fixedPortAdvice = (readyOnPort: GameOptions["readyOnPort"]): string =>
+const fixedPortAdvice = (readyOnPort: PortOptions["readyOnPort"]): string =>
   typeof readyOnPort === "number"
     ? `--ready-on-port ${readyOnPort} does not set the players' port. ${USE_PORT}`
     : USE_PORT;
@@ -69,7 +71,7 @@ interface Started {
 /** Messages about the addresses at which players would reach no game. It waits only while there are some. */
 export async function checkAddresses(
   { servers, containers, isCurrent, signal }: Started,
-  options: GameOptions,
+  options: PortOptions,
 ): Promise<readonly string[]> {
   let sockets = await listeningSockets();
   if ((!sockets || options.parameter) && typeof options.readyOnPort === "number")

@@ -3,11 +3,7 @@ import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
 import { type Labels, labelSelectorMatcher, parseLabelSelector } from "#api/meta/label-selector.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
-import { textTable } from "../output.ts";
-import { recordedEndings, type Source } from "./source.ts";
-
-/** How many ended servers a command shows for one selector. */
-export const MAX_SHOWN = 10;
+import { recordedEndings, type Source } from "../source.ts";
 
 export interface EndedServer {
   readonly namespace: string;
@@ -68,22 +64,4 @@ export async function findEnded(
   return ended
     .filter(({ uid, ending, log }) => !shown.has(uid) && matches({ ...log?.labels, ...(ending && labelsOf(ending)) }))
     .sort((a, b) => b.endedAt - a.endedAt);
-}
-
-/** Empty if all of them are shown. */
-export const describeOmitted = ({ length }: readonly unknown[]): string[] =>
-  length > MAX_SHOWN ? [`Showing the newest ${MAX_SHOWN} of ${length} ended servers that match.`] : [];
-
-export function endedTable(ended: readonly EndedServer[], withNamespaces: boolean): string {
-  const rows = ended
-    .slice(0, MAX_SHOWN)
-    .map(({ namespace, name, fleet, endedAt, ending, log }) => [
-      namespace,
-      name,
-      ending?.reason ?? log?.reason ?? "<unknown>",
-      fleet ?? "<none>",
-      new Date(endedAt).toISOString().replace(/\.\d+/, ""),
-    ]);
-  const cells = (row: readonly string[]) => row.slice(withNamespaces ? 0 : 1);
-  return textTable(cells(["NAMESPACE", "ENDED SERVER", "REASON", "FLEET", "ENDED"]), rows.map(cells));
 }

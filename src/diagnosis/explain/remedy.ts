@@ -8,17 +8,17 @@ import { NODES } from "#api/core/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
+import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
+import { systemClock } from "#runtime/clock.ts";
 import {
   type BadNode,
   decideBadNodes,
   mayHaveBadNode,
   type NodeVerdict,
   nodeToBlame,
-} from "#operations/allocation-status/decide-bad-nodes.ts";
-import { undoMayHelp } from "#operations/allocation-status/decide-match-cause.ts";
-import { decideReplaced, type ReplacedServers } from "#operations/allocation-status/decide-replaced.ts";
-import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
-import { systemClock } from "#runtime/clock.ts";
+} from "../allocations/decide-bad-nodes.ts";
+import { undoMayHelp } from "../allocations/decide-match-cause.ts";
+import { decideReplaced, type ReplacedServers } from "../allocations/decide-replaced.ts";
 import { adviceFor } from "./advice.ts";
 
 export interface Remedy {

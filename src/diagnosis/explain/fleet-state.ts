@@ -14,9 +14,9 @@ import { describeRetry } from "#rules/fleet/start-messages.ts";
 import { startingServers } from "#rules/fleet/start-problems.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { portAdvice } from "../run-ports.ts";
+import { portAdvice } from "../host/game-ports.ts";
+import { optional, type Source } from "../source.ts";
 import { queryProblem } from "./players.ts";
-import { optional, type Source } from "./source.ts";
 
 export interface FleetState {
   /** The reason and message of each of the fleet's conditions, except those that report normal operation. */

@@ -11,19 +11,20 @@ import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
-import { describeReplaced } from "#operations/allocation-status/decide-replaced.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { describeLaunch } from "../describe/launch.ts";
+import { describeReplaced } from "../allocations/decide-replaced.ts";
+import { isLogOf } from "../ends/ended-servers.ts";
+import { endingOfEvents, failedStopIn, knownReason } from "../ends/event-ending.ts";
+import { findFixedPort } from "../host/fixed-port.ts";
+import { optional, recordedEndings, type Source } from "../source.ts";
 import { adviceFor, mayHideCrash } from "./advice.ts";
-import { isLogOf } from "./ended-servers.ts";
-import { endingOfEvents, failedStopIn, knownReason } from "./event-ending.ts";
 import { explainFleetState, type FleetState } from "./fleet-state.ts";
+import { describeLaunch } from "./launch.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
 import { fleetRemedy, type Remedy, serverRemedy } from "./remedy.ts";
-import { optional, recordedEndings, type Source } from "./source.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
 import { type Warnings, warningsIn, warningsOfFleet } from "./warnings.ts";
 
@@ -227,7 +228,7 @@ export async function explainFleet(
       await fleetRemedy(client, fleet, failures),
       limit && { advice: `${limit.summary}. ${limit.advice}` },
     ),
-    fixedPort: fleet && (await source.fixedPort(fleet)),
+    fixedPort: fleet && (await findFixedPort(source, fleet)),
     output,
   };
 }

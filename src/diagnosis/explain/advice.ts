@@ -4,7 +4,7 @@ import type { StopFailure } from "#api/core/container-exit.ts";
 import { STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
-import { loadAdviceFor, parameterAdvice } from "#operations/allocation-status/decide-match-cause.ts";
+import { loadAdviceFor, parameterAdvice } from "../allocations/decide-match-cause.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 

@@ -14,8 +14,8 @@ import {
 import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
 import { isCheckName } from "#api/stadion/check.ts";
 import type { Reader } from "#kube/client.ts";
-import { summarizeClusters } from "../clusters.ts";
-import { observedEligibility } from "../eligibility.ts";
+import { summarizeClusters } from "#operations/clusters.ts";
+import { observedEligibility } from "#operations/eligibility.ts";
 import type { AllocationSnapshot } from "./decide-allocation-status.ts";
 import { decideExpiring, decideRequests } from "./decide-requests.ts";
 

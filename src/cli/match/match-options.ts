@@ -1,0 +1,25 @@
+/** The options that name a match. */
+import type { Command } from "commander";
+import { type FoundMatch, findMatch } from "#diagnosis/ends/find-match.ts";
+import type { Source } from "#diagnosis/source.ts";
+import { StadionError } from "#operations/errors.ts";
+import { FLEET_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+
+export interface MatchOptions {
+  readonly namespace: string;
+  readonly matchId?: string;
+  readonly fleet?: string;
+}
+
+export const withMatchOptions = (command: Command): Command =>
+  command
+    .option("--match-id <id>", "only the match with this ID, running or ended", readableBy(notEmpty))
+    .option("--fleet <name>", "with --match-id, the match's fleet; needed if several use the ID", readableBy(notEmpty))
+    .hook("preAction", () => {
+      const { fleet, matchId } = command.opts<MatchOptions>();
+      if (fleet && !matchId)
+        throw new StadionError("Usage", `--fleet needs --match-id. For the fleet itself, specify fleet/${fleet}`);
+    });
+
+export const findNamedMatch = (source: Source, { namespace, matchId = "", fleet }: MatchOptions): Promise<FoundMatch> =>
+  findMatch(source, { namespace, matchId, fleet: fleet && withoutKind(fleet, FLEET_KINDS) });
