@@ -20,6 +20,7 @@ export type {
   MatchOutcome,
   OpenMatch,
   OpenMatches,
+  StopResult,
 } from "./library/match-types.ts";
 export type {
   ApiObject,

@@ -71,7 +71,20 @@ export interface Match {
   readonly endCause?: string;
   /** Empty until the match has ended and its outcome is final. */
   readonly outcome?: MatchOutcome | "";
+  /** How the game stopped after the match, and so whether it had time to save. Empty until the match has an outcome. */
+  readonly stopResult?: StopResult | "";
+  /** With the result `Failed`: `Crashed` or `Killed`. */
+  readonly stopFailure?: string;
+  /** The game's exit code, with `Failed`, or with `Unknown` if it is that of a stop signal. Otherwise 0. */
+  readonly stopExitCode?: number;
+  /** With `Stopping`: how much longer the stop can take. */
+  readonly stopSecondsLeft?: number;
+  /** If false, `endedAt` is only when the end was noticed. */
+  readonly endedAtExact?: boolean;
 }
+
+/** `None` means that the game called `Ready()`, or that the match failed. */
+export type StopResult = "Stopping" | "Clean" | "Failed" | "Unknown" | "None";
 
 export type MatchOutcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | "Unknown";
 

@@ -18,6 +18,8 @@ export const EXIT_CODES = {
   MigrationBlocked: 8,
   /** `check` or `migrate check` found nothing wrong, but could not check everything. */
   CheckIncomplete: 9,
+  /** `match wait`: the match has completed, but its game then crashed or was killed. */
+  StopFailed: 10,
 } as const;
 
 export type StadionErrorCode = keyof typeof EXIT_CODES;

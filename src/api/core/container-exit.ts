@@ -37,10 +37,11 @@ const KILLED = 137;
 const CLEAN_EXITS: ReadonlySet<number> = new Set([0, 129, 130, 131, 138, 140, 143]);
 
 /** The kubelet reports these with an invented exit code. */
-const UNKNOWN_EXITS: ReadonlySet<string | undefined> = new Set(["ContainerStatusUnknown", "Unknown"]);
+export const isUnknownExit = ({ reason }: { readonly reason?: string }): boolean =>
+  reason === "ContainerStatusUnknown" || reason === "Unknown";
 
 /** Undefined if the container stopped cleanly, or if nobody knows. */
 export function failedStop(exit: { readonly exitCode: number; readonly reason?: string }): StopFailure | undefined {
-  if (CLEAN_EXITS.has(exit.exitCode) || UNKNOWN_EXITS.has(exit.reason)) return undefined;
+  if (CLEAN_EXITS.has(exit.exitCode) || isUnknownExit(exit)) return undefined;
   return exit.exitCode === KILLED && exit.reason !== "OOMKilled" ? "Killed" : "Crashed";
 }
