@@ -15,7 +15,7 @@ import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 export const notConfirmed = (reason: Reason, message: string): Refusal =>
   new Refusal({ ...statusFailure("Gone", message), info: { reason } });
 
-/** The text is frozen: allocators of every release read the server's name from it, as `endedServerIn` does. */
+/** The text must not change: allocators of every release read the server's name from it, as `endedServerIn` does. */
 export const endedMessage = (key: string, server: string): string =>
   `the match of the idempotency key ${key} on game server ${server} has ended, or its claim has timed out`;
 

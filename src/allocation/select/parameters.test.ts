@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { LaunchParameter } from "#api/agones/gameserver/launch.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -123,23 +124,27 @@ test("a parameter that is left out means its default, unless the request names i
   expect(await ask({ selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] })).toBe(closed);
 });
 
-test("a room code joins a private match without its parameters, and a game mode does not", async () => {
-  const { ask } = await open(...["a", "b"].map((name) => launching(name, { name: "PASSWORD" })));
-  const host = (room: string, mode: string) =>
-    ask({ metadata: { labels: { room, mode, tier: "gold" } }, parameters: { PASSWORD: "secret" } });
-  const running = (matchLabels: Record<string, string>) => ({ gameServerState: "Allocated" as const, matchLabels });
-  const closed = await host("r1", "ctf");
-  await host("r2", "duel");
-  expect(await ask({ selectors: [running({ room: "r1" })] })).toBe(closed);
-  expect(await ask({ selectors: [running({ room: "r1" }), fleet] })).toBe(closed);
-  const mode = { mode: "ctf" };
-  for (const spec of [
-    { selectors: [running({ room: "r1" })], parameters: { PASSWORD: "wrong" } },
-    { selectors: [running({ tier: "gold" })] },
-    { selectors: [running(mode), { matchLabels: mode }] },
-    { selectors: [running(mode), fleet], metadata: { labels: mode } },
-  ])
+const running = (matchLabels: Record<string, string>) => ({ gameServerState: "Allocated" as const, matchLabels });
+const inAnyWorld = (operator: string): GameServerAllocationSpec => ({
+  selectors: [{ gameServerState: "Allocated", matchExpressions: [{ key: WORLD_LABEL, operator }] }],
+});
+
+test.for<[string, GameServerAllocationSpec]>([
+  ["a label that one server has", { selectors: [running({ mode: "race" })] }],
+  ["that label, or else a new server", { selectors: [running({ mode: "race" }), { matchLabels: { spare: "yes" } }] }],
+  ["that label, to open a world", { selectors: [running({ mode: "race" })], exclusiveKey: "race" }],
+  ["a value of the template", { selectors: [{ ...running({}), lists: { modes: { containsValue: "race" } } }] }],
+  ["a server without a world", inAnyWorld("DoesNotExist")],
+])("a request for %s joins a private match only with its value", async ([, spec]) => {
+  for (const password of [{ name: "PASSWORD" }, { name: "PASSWORD", private: true }]) {
+    const server = launching("a", password);
+    const lists = { modes: { capacity: 9n, values: ["race"] } };
+    const { ask } = await open({ ...server, spec: { ...server.spec, lists }, status: { ...server.status, lists } });
+    await ask({ metadata: { labels: { mode: "race" } }, parameters: { PASSWORD: "secret" } });
     expect(await ask(spec)).toBe("UnAllocated");
+    expect(await ask({ ...spec, parameters: { PASSWORD: "wrong" } })).toBe("UnAllocated");
+    expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a secret");
+  }
 });
 
 const room = { gameServerState: "Allocated" as const, matchLabels: { room: "r1" } };
@@ -169,6 +174,7 @@ const PASSWORD = { name: "PASSWORD", private: true };
 const inRoom = { metadata: { labels: room.matchLabels } };
 const SEARCHES: Readonly<Record<string, GameServerAllocationSpec>> = {
   quickPlay: BACKFILL,
+  roomCode: { selectors: [room] },
   joinOrCreate: { selectors: [room, fleet], ...inRoom },
   roomWithSpace: { selectors: [{ ...room, lists: { players: { minAvailable: 1n } } }] },
 };
@@ -178,19 +184,24 @@ test.for<[LaunchParameter, string[]]>([
   [{ name: "TOKEN_SET", default: "harbor", private: false }, Object.keys(SEARCHES)],
   [{ name: "WORD", private: true }, []],
   [{ name: "WORD", default: "harbor", private: true }, []],
-  [{ name: "MAP", default: "harbor" }, ["joinOrCreate", "roomWithSpace"]],
+  [{ name: "MAP", default: "harbor" }, ["roomCode", "joinOrCreate", "roomWithSpace"]],
   [{ name: "MAP" }, []],
   [{ name: "TOKEN_SET", default: "harbor" }, []],
 ])("without the host's value of %j, these searches join: %j", async ([parameter, joining]) => {
   const { ask } = await open(lobby("a", parameter));
   const parameters = { [parameter.name]: "dunes" };
-  await ask({ ...inRoom, matchId: "m", parameters, lists: { players: { addValues: ["p1"] } } });
+  const labels = { ...room.matchLabels, host: "a" };
+  await ask({ metadata: { labels }, matchId: "m", parameters, lists: { players: { addValues: ["p1"] } } });
   for (const [name, search] of Object.entries(SEARCHES)) {
     expect(await ask(search), name).toBe(joining.includes(name) ? "a dunes" : "UnAllocated");
     expect(await ask({ ...search, parameters }), name).toBe("a dunes");
     expect(await ask({ ...search, parameters: { [parameter.name]: "forest" } }), name).toBe("UnAllocated");
   }
-  for (const named of [room, { matchLabels: { match: "m" } }, { lists: { players: { containsValue: "p1" } } }])
+  for (const named of [
+    running({ host: "a" }),
+    running({ match: "m" }),
+    { lists: { players: { containsValue: "p1" } } },
+  ])
     expect(await ask({ selectors: [{ ...named, gameServerState: "Allocated" }] })).toBe("a dunes");
 });
 
@@ -236,4 +247,6 @@ test("a world's name is enough to join it, whatever is private", async () => {
   const { ask } = await open(launching("a", PASSWORD));
   await ask({ exclusiveKey: "island", parameters: { PASSWORD: "secret" } });
   expect(await ask({ exclusiveKey: "island" })).toBe("a secret");
+  expect(await ask({ selectors: [running({ [WORLD_LABEL]: "island" })] })).toBe("a secret");
+  expect(await ask(inAnyWorld("Exists"))).toBe("UnAllocated");
 });

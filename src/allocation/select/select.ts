@@ -3,8 +3,14 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import { avoidsReplaced, nameTests, type Peers } from "#rules/allocation/named-match.ts";
-import { hasParameters, matchNaming, parameterClauses } from "#rules/allocation/parameters.ts";
+import {
+  avoidsReplaced,
+  mayHaveRoomCode,
+  nameTests,
+  type Peers,
+  surelyNamesMatch,
+} from "#rules/allocation/named-match.ts";
+import { hasParameters, parameterClauses } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { isWhollyReplaced } from "#rules/match/marks.ts";
@@ -58,8 +64,8 @@ export function compileSelectors(
     .join("");
   return selectors.map(({ selector, state, skipsReplaced, matches }) => {
     const scope = scopeName(namespace, state);
-    const naming = matchNaming(spec, selector, peers);
-    const ofParameters = parameterClauses(spec, selector, naming).map((clause) => clause.matches);
+    const hasCode = mayHaveRoomCode(selector, spec, peers);
+    const ofParameters = parameterClauses(spec, selector, hasCode).map((clause) => clause.matches);
     return {
       scope,
       state,
@@ -68,7 +74,7 @@ export function compileSelectors(
       ...nameTests(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: [hasSeats, isAllowed, ...ofParameters].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey + naming + skipsReplaced,
+      selectorKey: keyOf(selector) + requestKey + keyOf([hasCode, skipsReplaced, surelyNamesMatch(selector, spec)]),
       preference,
       preferenceKey,
     };

@@ -13,8 +13,8 @@ import { isWhollyReplaced } from "../match/marks.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
-import { avoidsReplaced, mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
-import { matchNaming, parameterClauses } from "./parameters.ts";
+import { avoidsReplaced, mayHaveRoomCode, mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
+import { parameterClauses } from "./parameters.ts";
 import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
@@ -55,7 +55,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
         { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
         ...when(avoidsReplaced(selector, spec, peers), "has not been replaced", (server) => !isWhollyReplaced(server)),
-        ...parameterClauses(spec, selector, matchNaming(spec, selector, peers)),
+        ...parameterClauses(spec, selector, mayHaveRoomCode(selector, spec, peers)),
         ...ofRequest,
         ...eligibilityClauses(eligibilityOf, reachable, chosen),
         ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),

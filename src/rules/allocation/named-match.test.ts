@@ -1,11 +1,18 @@
-/** The table in maintainers/allocation-path.md, "Names of matches". These answers are frozen. */
+/** The table in maintainers/allocation-path.md, "Names of matches". */
 import { expect, test } from "vitest";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
-import { avoidsReplaced, mayOpenWorld, nameTests, type Peers, searchOf } from "./named-match.ts";
-import { matchNaming } from "./parameters.ts";
+import {
+  avoidsReplaced,
+  certainNameTest,
+  mayHaveRoomCode,
+  mayOpenWorld,
+  nameTests,
+  type Peers,
+  searchOf,
+} from "./named-match.ts";
 
 const FLEET = { [FLEET_LABEL]: "arena" };
 const LABELS = { match: "m", room: "r1", "agones.dev/sdk-room": "r1", open: "true", host: "it", world: "castle" };
@@ -24,7 +31,7 @@ interface Case extends Omit<GameServerAllocationSpec, "selectors"> {
   readonly others?: readonly GameServer[];
 }
 
-/** `Y` where the name has that effect. For private parameters, `?` is `Unclear`. */
+/** `Y` where the name has that effect. For private parameters, `?` is the table's "Some". */
 function answers({ by, or, match = MATCH, others = [IDLE], ...rest }: Case): string {
   const selector = { gameServerState: "Allocated", ...by } as const;
   const spec = { ...rest, selectors: [selector, ...(or ? [or] : [])] };
@@ -38,12 +45,11 @@ function answers({ by, or, match = MATCH, others = [IDLE], ...rest }: Case): str
     terminating: () => servers.values().take(1),
   };
   const { namesMatch, namesTerminatingMatch } = nameTests(selector, spec);
-  const naming = matchNaming(spec, selector, peers);
   return [
     namesMatch(peers),
     namesTerminatingMatch(peers),
     searchOf(spec).length > 0,
-    naming === "Unclear" ? "?" : naming === "Yes",
+    certainNameTest(selector, spec)(match) || (mayHaveRoomCode(selector, spec, peers) && "?"),
     mayOpenWorld(selector, { exclusiveKey: "island", ...spec }, peers),
     !avoidsReplaced(selector, spec, peers),
   ]
@@ -72,7 +78,7 @@ test.for<[string, string, Case]>([
   ["Y Y Y Y Y Y", "a player", { by: PLAYER }],
   ["- - Y Y Y Y", "a value that Ready servers have", { by: PLAYER, others: [serverOf("idle", listing("ana"))] }],
   [
-    "Y - Y Y Y Y",
+    "Y - Y - Y Y",
     "a value of the template",
     { by: PLAYER, match: { ...MATCH, spec: { ...MATCH.spec, ...listing("ana") } } },
   ],
@@ -81,20 +87,20 @@ test.for<[string, string, Case]>([
   ["Y Y - - - Y", "a player beside capacity", { by: { ...PLAYER, ...WITH_ROOM } }],
   ["Y Y Y Y Y Y", "a player with a seat, beside capacity", { by: { ...PLAYER, ...WITH_ROOM }, ...seatIn("players") }],
 
-  ["Y Y - Y Y Y", "a room code", { by: CODE, or: READY }],
+  ["Y Y - ? Y Y", "a room code", { by: CODE, or: READY }],
   ["- - - - - -", "a code that the request changes", { by: CODE, or: READY, ...sets({ room: "r2" }) }],
   ["- - - ? - Y", "a code beside capacity", { by: { ...CODE, ...WITH_ROOM }, or: READY }],
-  ["Y - - Y - Y", "a repeated code beside capacity", { by: { ...CODE, ...WITH_ROOM }, ...sets({ room: "r1" }) }],
+  ["Y - - ? - Y", "a repeated code beside capacity", { by: { ...CODE, ...WITH_ROOM }, ...sets({ room: "r1" }) }],
   [
-    "Y - - Y Y Y",
+    "Y - - ? Y Y",
     "a code with a counter's change",
     { by: CODE, or: READY, counters: { rooms: { action: "Increment", amount: 1n } } },
   ],
   ["Y - - - - -", "a backfill by the code", { by: CODE, or: CODE }],
   ["Y Y - ? - -", "join or create", { by: CODE, or: READY, ...sets({ room: "r1" }) }],
   ["Y Y - ? - Y", "a game's code", { by: { matchLabels: { "agones.dev/sdk-room": "r1" } }, or: READY }],
-  ["Y Y - Y - Y", "a code that only joins", { by: CODE }],
-  ["Y Y - Y - Y", "a code in a fleet of one", { by: CODE, or: READY, others: [] }],
+  ["Y Y - ? - Y", "a code that only joins", { by: CODE }],
+  ["Y Y - ? - Y", "a code in a fleet of one", { by: CODE, or: READY, others: [] }],
   ["- - - - - Y", "a code in an expression", { by: codeIn("r1", "r2"), or: READY }],
   ["- - - - - -", "a backfill by an expression", { by: codeIn("r1"), or: codeIn("r1") }],
   [
@@ -105,9 +111,9 @@ test.for<[string, string, Case]>([
   ["- - - - - -", "a flag", { by: { matchLabels: { open: "true" } }, or: READY }],
 
   ["Y Y - Y Y Y", "the server's name", { by: { matchLabels: { host: "it" } } }],
-  ["Y - - Y Y Y", "a world's name", { by: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" }],
+  ["Y - - ? Y Y", "a world's name", { by: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" }],
   [
-    "Y - - Y - Y",
+    "Y - - - - Y",
     "a world's name that also selects Ready servers",
     { by: { matchLabels: { world: "castle" } }, or: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" },
   ],

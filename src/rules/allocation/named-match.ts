@@ -1,5 +1,5 @@
 /** Tells selectors that name one running match from those that describe a kind of server. */
-import { FLEET_LABEL, GROUP } from "#api/agones/constants.ts";
+import { FLEET_LABEL, GROUP, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type {
   CounterSelector,
@@ -111,10 +111,14 @@ function isTerminatingLabel([key, value]: Name, spec: GameServerAllocationSpec, 
  */
 export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerAllocationSpec): boolean {
   if (selector.gameServerState !== "Allocated") return false;
-  if (own(selector.matchLabels, MATCH_LABEL) !== undefined) return true;
+  return own(selector.matchLabels, MATCH_LABEL) !== undefined || playersIn(selector, spec).length > 0;
+}
+
+/** The selector's list values that the request uses as it would a player. */
+function playersIn(selector: GameServerSelector, spec: GameServerAllocationSpec): Name[] {
   const seatLists = Object.entries(spec.lists ?? {}).flatMap(([name, { holdSeconds }]) => (holdSeconds ? name : []));
   const ready = spec.selectors?.find(({ gameServerState }) => gameServerState !== "Allocated");
-  return namesIn(selector, spec).members.some(
+  return namesIn(selector, spec).members.filter(
     ([list, value]) =>
       own(ready?.lists, list)?.containsValue !== value &&
       (seatLists.length > 0 ? seatLists.includes(list) : !asksForRoom(selector)),
@@ -139,25 +143,28 @@ export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAlloc
   });
 }
 
-/** Whether a selector names one match. `Unclear`: requests for a room code and for a rare game mode can both have its form. */
-export type MatchNaming = "Yes" | "Unclear" | "No";
-
-/** Whether a selector names one match by a label that only its server has. */
-export function namesMatchByLabel(
+/**
+ * Tests whether a selector that matches a server also names its match without a guess: by the match ID, a world, the server's
+ * name or a player. A value from the template is on every server, so it is no player.
+ */
+export function certainNameTest(
   selector: GameServerSelector,
   spec: GameServerAllocationSpec,
-  peers: Peers,
-): MatchNaming {
-  const unique = possibleNames(selector, spec).filter(
-    ([key, value]) => !selectsReadyBy(spec, key) && peers.withLabel(key, value).drop(1).next().done,
-  );
-  if (unique.length === 0) return "No";
-  const onlyJoins = readySelectors(spec).length === 0;
-  const isClear = namesIn(selector, spec).labels.some(
-    ([key]) => unique.some(([name]) => name === key) && (onlyJoins || isCallersLabel(key, spec)),
-  );
-  return isClear ? "Yes" : "Unclear";
+): (server: GameServer) => boolean {
+  const isNamed =
+    own(selector.matchLabels, MATCH_LABEL) !== undefined ||
+    requiredLabels(selector).some(({ key }) => key === WORLD_LABEL);
+  const [values, players] = [Object.values(selector.matchLabels ?? {}), playersIn(selector, spec)];
+  return (server) =>
+    isNamed || values.includes(server.metadata.name ?? "") || players.some((each) => !hasMember(server.spec, each));
 }
+
+/** Whether a selector has a label that only one server has. That can be a room code, or a rare game mode. */
+export const mayHaveRoomCode = (selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean =>
+  selector.gameServerState === "Allocated" &&
+  possibleNames(selector, spec).some(
+    ([key, value]) => !selectsReadyBy(spec, key) && peers?.withLabel(key, value).drop(1).next().done,
+  );
 
 /**
  * Whether a selector skips a server that all of its matches have left. That game may still run, so a player, or a label that

@@ -8,8 +8,8 @@ import { defaultParameters, parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
 import { PARAMETERS_ANNOTATION } from "../match/keys.ts";
 import { isAssumedPrivate } from "./assumed-private.ts";
-import { type MatchNaming, namesMatchByLabel, type Peers, surelyNamesMatch } from "./named-match.ts";
-import { avoidsWorlds, type Clause } from "./selectors.ts";
+import { certainNameTest } from "./named-match.ts";
+import type { Clause } from "./selectors.ts";
 
 type Parameters = Readonly<Record<string, string>>;
 type Launch = GameServerSpec["launch"];
@@ -44,21 +44,14 @@ export function templateMatcher(given: Parameters): (server: GameServer) => bool
     launch !== undefined && results.getOrInsertComputed(launch, () => parameterErrors(launch, given).length === 0);
 }
 
-/** Whether a selector names its match, and so needs none of the match's values. */
-export function matchNaming(spec: GameServerAllocationSpec, selector: GameServerSelector, peers?: Peers): MatchNaming {
-  if (selector.gameServerState !== "Allocated") return "No";
-  if (spec.exclusiveKey || !avoidsWorlds(selector) || surelyNamesMatch(selector, spec)) return "Yes";
-  return peers ? namesMatchByLabel(selector, spec, peers) : "No";
-}
-
 /**
  * The conditions that launch parameters add to a selector. A Ready server's template must accept the request's values. A running match
- * must already have them, and a search that leaves out a private parameter asks for its default.
+ * must already have them, and a selector that leaves out a private parameter asks for its default, unless it names the match.
  */
 export function parameterClauses(
   spec: GameServerAllocationSpec,
   selector: GameServerSelector,
-  naming: MatchNaming,
+  mayHaveRoomCode: boolean,
 ): Clause[] {
   const given = spec.parameters ?? {};
   const isJoin = selector.gameServerState === "Allocated";
@@ -70,16 +63,18 @@ export function parameterClauses(
         },
       ]
     : [];
-  if (!isJoin || naming === "Yes") return ofGiven;
+  if (!isJoin) return ofGiven;
+  const isNamed = certainNameTest(selector, spec);
   return [
     ...ofGiven,
     {
       clause: "has the defaults of omitted private parameters",
-      matches: (server) => hasDefaults(server, given, (parameter) => parameter.private === true),
+      matches: (server) => hasDefaults(server, given, (parameter) => parameter.private === true) || isNamed(server),
     },
     {
       clause: "has the defaults of omitted parameters that lack private: false in launch.parameters",
-      matches: (server) => hasDefaults(server, given, (parameter) => isAssumedPrivate(parameter, naming)),
+      matches: (server) =>
+        hasDefaults(server, given, (each) => isAssumedPrivate(each, mayHaveRoomCode)) || isNamed(server),
     },
   ];
 }
