@@ -33,7 +33,9 @@ import type { Change, StateChange } from "./writes/decide-types.ts";
 import { ReadFirst } from "./writes/read-first.ts";
 import { UnheardAllocations } from "./writes/unheard-allocations.ts";
 
-type CountsDecision = { readonly change?: CountsChange } | { readonly refused: string };
+type CountsDecision =
+  | { readonly change?: CountsChange; readonly roster?: ReadonlySet<string> }
+  | { readonly refused: string };
 
 interface Counted {
   readonly gameServer: GameServer;
@@ -262,9 +264,8 @@ export class GameServerSession {
       : this.#unheard.protect(decision.change, seen);
     const change = ordered.type === "list" ? this.#departures.record(ordered) : ordered;
     await this.#note(change);
-    const gameServer = applyCounts(seen, [change]);
-    if (decision.change.type === "list") this.#roster.onChange(decision.change, seen, gameServer);
-    return { gameServer, changed: true };
+    if (decision.roster && change.type === "list") this.#roster.onRoster(change.key, decision.roster, seen);
+    return { gameServer: applyCounts(seen, [change]), changed: true };
   }
 
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */

@@ -46,6 +46,7 @@ test("an update without a mask sets the values, keeps those that stay, and repor
   const request = { list: { name: "players", capacity: 0n, values: ["cy", "di", "ed", "bo"] }, mask: [] };
   expect(decideList(server, request)).toEqual({
     change: list({ isUpdate: true, remove: ["ann"], add: ["cy", "di"] }),
+    roster: new Set(request.list.values),
     dropped: 1,
   });
 });

@@ -35,11 +35,11 @@ async function warnings({ client }: TestNode) {
   return items.map(({ type, message }) => `${type} ${message}`);
 }
 
-test("a node SDK server warns of a seat that a REST call frees", async () => {
+test("a node SDK server warns of a seat that a REST call kept", async () => {
   const node = await openMatch("node");
-  expect((await node.send(ADDRESS, "PATCH /v1beta1/lists/players", { values: ["ben"] })).statusCode).toBe(200);
-  await node.clock.advance(1000);
-  expect(await warnings(node)).toEqual([expect.stringMatching(/^Warning UpdateList freed/)]);
+  expect((await node.send(ADDRESS, "PATCH /v1beta1/lists/players", { values: ["ana"] })).statusCode).toBe(200);
+  await node.clock.advance(61_000);
+  expect(await warnings(node)).toEqual([expect.stringMatching(/^Warning UpdateList .* at its expiry/)]);
 });
 
 test("a sidecar that stops after the claim timeout warns of a seat that a gRPC call kept", async () => {

@@ -23,20 +23,57 @@ async function open() {
 
 const warning = (text: string) =>
   expect.stringMatching(new RegExp(`^Warning UpdateListWithSeats: UpdateList .*"players".*${text}.*AppendListValue`));
-const [FREED, EXPIRED] = [warning("another party"), warning("its expiry")];
+const EXPIRED = warning("its expiry");
 
-test("a roster that frees a held seat warns at once, and only once in a match", async () => {
-  const { clock, allocate, append, roster, seats, warnings } = await open();
-  allocate({ addValues: ["a", "b"], holdSeconds: 30 }, {}, 1000);
+test("a roster keeps the seats that it leaves out until their holds end, without a warning", async () => {
+  const { clock, hold, append, roster, seats, warnings } = await open();
+  hold(["a", "b"]);
   await append("a");
   await roster("a");
-  expect(warnings()).toEqual([FREED]);
   await clock.advance(1000);
-  // This join also gives the match a UID.
-  allocate({ addValues: ["c", "d"], holdSeconds: 30 }, { idempotencyKey: "join" }, 5000);
-  await roster("a", "c");
+  expect(seats()).toEqual(["a", "b?"]);
+  await roster();
+  await clock.advance(1000);
+  expect(seats()).toEqual(["b?"]);
   await clock.advance(60_000);
-  expect([seats(), warnings()]).toEqual([["a"], [FREED]]);
+  expect([seats(), warnings()]).toEqual([[], []]);
+});
+
+test("a match warns only once", async () => {
+  const { clock, allocate, roster, warnings } = await open();
+  allocate({ addValues: ["a"], holdSeconds: 30 }, {}, 1000);
+  await roster("a");
+  await clock.advance(31_000);
+  // This join also gives the match a UID.
+  allocate({ addValues: ["c"], holdSeconds: 30 }, { idempotencyKey: "join" }, 40_000);
+  await roster("c");
+  await clock.advance(60_000);
+  expect(warnings()).toEqual([EXPIRED]);
+});
+
+test("a seat that a roster left out can still be deleted", async () => {
+  const { clock, hold, roster, remove, seats } = await open();
+  hold(["a", "b"]);
+  await roster();
+  await remove("a");
+  await clock.advance(1000);
+  expect(seats()).toEqual(["b?"]);
+});
+
+test.for<[bigint, string[], string[]]>([
+  [3n, ["c", "d"], ["a?", "b?", "c"]],
+  [4n, ["d", "e", "f"], ["a?", "b?", "d", "e"]],
+  [2n, ["c"], ["a?", "c"]],
+  [0n, [], []],
+])("with two held seats and a player, the capacity %s and the roster %j leave %j", async ([capacity, values, left]) => {
+  const { clock, hold, append, update, seats } = await open();
+  await update(["capacity"], [], 3n);
+  await clock.advance(1000);
+  hold(["a", "b"]);
+  await append("c");
+  await update(["capacity", "values"], values, capacity);
+  await clock.advance(1000);
+  expect(seats()).toEqual(left);
 });
 
 test("a seat that a roster kept warns at its expiry, and the warning changes nothing on the server", async () => {

@@ -7,7 +7,6 @@ import { storedEndReason } from "#api/endings/end-reason.ts";
 import { goesOn, namesOf, type RunningMatch } from "#rules/match/decide-match.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import { heldValues, matchSuffix, seatHolds } from "#rules/match/seats.ts";
-import { type ListChange, listOf } from "../counts/decide-list.ts";
 
 export interface RosterWarningOptions {
   /** The stored object with pending changes applied. */
@@ -17,7 +16,7 @@ export interface RosterWarningOptions {
 
 /** A match in which the game has set the values of a list with held seats. */
 interface Tracked extends RunningMatch {
-  /** The held values that `UpdateList` has kept, by list. */
+  /** The held values that `UpdateList` has named, by list. */
   readonly kept: Map<string, ReadonlySet<string>>;
   hasWarned: boolean;
 }
@@ -32,16 +31,12 @@ export class RosterWarning {
     this.#options = options;
   }
 
-  /** Takes a change as the game asked for it, and the server before and after the part of it that took effect. */
-  onChange({ key: list, isUpdate, isResize, remove }: ListChange, before: GameServer, after: GameServer): void {
-    if (!isUpdate || isResize || !isInMatch(before)) return;
+  /** Takes the values that the game has set, and the server before the call. */
+  onRoster(list: string, roster: ReadonlySet<string>, before: GameServer): void {
     const held = heldIn(before, list);
-    if (held.size === 0) return;
+    if (held.size === 0 || !isInMatch(before)) return;
     this.#match ??= { names: namesOf(before), server: before, kept: new Map(), hasWarned: false };
-    // A seat can survive a call that leaves it out, as that of a returning player does.
-    this.#match.kept.set(list, held.difference(new Set(remove)));
-    if (!held.isSubsetOf(new Set(listOf(after, list)?.values)))
-      this.#warn(`UpdateList freed a held seat in list ${JSON.stringify(list)}, so another party can take it`);
+    this.#match.kept.set(list, held.intersection(roster));
   }
 
   /** Call it when a hold's time is up, before its expiry is submitted. */
@@ -67,15 +62,10 @@ export class RosterWarning {
   }
 
   #warnUnconfirmed(list: string, time: string): void {
-    this.#warn(
-      `UpdateList does not confirm seats, and one that it kept in list ${JSON.stringify(list)} was still unconfirmed at ${time}`,
-    );
-  }
-
-  #warn(problem: string): void {
     const match = this.#match;
     if (!match || match.hasWarned) return;
     match.hasWarned = true;
+    const problem = `UpdateList does not confirm seats, and one that it named in list ${JSON.stringify(list)} was still unconfirmed at ${time}`;
     this.#options.record(`${problem}. ${REMEDY}. ${matchSuffix(match.names.matchUids[0] ?? "")}`);
   }
 }

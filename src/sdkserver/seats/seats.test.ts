@@ -218,14 +218,14 @@ test("a player who leaves before the confirmation is written frees the seat", as
   expect(seats()).toEqual(["b?"]);
 });
 
-test("replacing the values confirms none of them, and ends the holds of those left out", async () => {
+test("replacing the values confirms none of them, and keeps the holds of those left out", async () => {
   const { sdk, clock, stored, hold, call, seats } = await openLobby();
   hold(["a", "b"]);
   const list = { name: "players", capacity: 0n, values: ["a", "c"] };
   await call(sdk.session.count(signal, (seen) => decideList(seen, { list, mask: ["values"] })));
-  expect(seats()).toEqual(["a?", "c"]);
+  expect(seats()).toEqual(["a?", "b?", "c"]);
   await clock.advance(30_000);
-  expect([seats(), expiredSeats(stored())]).toEqual([["c"], 1]);
+  expect([seats(), expiredSeats(stored())]).toEqual([["c"], 2]);
 });
 
 describe("leaving the match while seats are held", () => {

@@ -225,9 +225,9 @@ class Evening {
       this.#sdk.session
         .count(this.#signal, (seen) => {
           const decision = decide(seen);
-          const { remove = [] } = ("change" in decision && decision.change) || {};
+          const { remove = [], isUpdate } = ("change" in decision && decision.change) || {};
           if (remove.some((each) => this.#appending.has(each))) return {};
-          for (const each of remove) this.#rules.deleted(each);
+          for (const each of remove) this.#rules[isUpdate ? "omitted" : "deleted"](each);
           return decision;
         })
         .catch(() => {}),

@@ -116,11 +116,17 @@ export class SdkRules {
     Object.assign(this.player(name), { isIn: "perhaps", isUntracked: true, seatUntil: 0, isInvited: true });
   }
 
-  /** The game deleted the value, alone or by replacing the list. That cancels only the seat of a first visit. */
-  deleted(name: string): void {
+  /** The game left the value out of its list. That cancels no seat. */
+  omitted(name: string): void {
     const player = this.player(name);
     player.hasLeft ||= player.isIn === "yes";
     player.isIn = "no";
+  }
+
+  /** The game deleted the value. That cancels only the seat of a first visit. */
+  deleted(name: string): void {
+    this.omitted(name);
+    const player = this.player(name);
     if (!player.isReturning && !player.hasLeft) player.seatUntil = 0;
   }
 

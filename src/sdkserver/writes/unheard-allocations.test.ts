@@ -13,6 +13,8 @@ const PARTY: GameServerAllocationSpec = {
   counters: { score: { action: "Increment", amount: 2n } },
   lists: { players: { addValues: ["ana", "ben"], holdSeconds: 60 } },
 };
+/** A reset never removes a held value, so only this party shows when the protection ends. */
+const WITHOUT_HOLD = { ...PARTY, lists: { players: { addValues: ["ana", "ben"] } } };
 const KEPT = { count: 2n, players: ["ana", "ben"], held: ["ana", "ben"] };
 
 /** An unlocked, Ready server whose watch delivers nothing until `api.show` or `result`. */
@@ -119,7 +121,7 @@ describe("a game that has heard of its allocation, and unlocks before the watch 
     ["as soon as the watch has delivered it", ({ api }) => api.show()],
     ["later, although the watch has stalled", ({ clock }) => clock.advance(10_000)],
   ])("resets %s", async (_, wait) => {
-    const rig = await afterEarlyUnlock();
+    const rig = await afterEarlyUnlock(WITHOUT_HOLD);
     await wait(rig);
     await rig.until(rig.game.reset());
     expect(await rig.result()).toMatchObject({ count: 0n, players: [], held: [] });
@@ -127,7 +129,7 @@ describe("a game that has heard of its allocation, and unlocks before the watch 
 
   test("resets a second later, if the watch delivered it during the unlock", async () => {
     const { server, api, clock, game, until, result } = await lobby();
-    server.allocate(PARTY);
+    server.allocate(WITHOUT_HOLD);
     const unlocked = game.unlock();
     api.show();
     await until(unlocked);
