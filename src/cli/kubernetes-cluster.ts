@@ -12,6 +12,7 @@ import { AnswerLost, type Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
 import { programName, shellWord } from "#operations/hints.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { proxyAgents, proxyFor } from "./kubernetes-proxy.ts";
 
 export interface ClusterFlags {
   readonly kubeconfig?: string;
@@ -38,17 +39,17 @@ const BROKEN_CONNECTION: ReadonlySet<string | undefined> = new Set(["ECONNRESET"
 export async function loadKubernetesCluster(
   { kubeconfig, context }: ClusterFlags,
   signal: AbortSignal,
-  warn?: (warning: string) => void,
 ): Promise<KubernetesCluster> {
   const files = kubeconfig ?? (process.env.KUBECONFIG || join(homedir(), ".kube", "config"));
   const access = await kubeconfigAccess(files, {
     context,
     clock: systemClock,
     exec: (plugin, clock) => execCredentials(plugin, clock, signal),
-    warn,
   }).catch((cause: unknown) => {
     throw cause instanceof AccessError ? new StadionError("Usage", cause.message, { cause }) : cause;
   });
+  const proxy = proxyFor(access.server, process.env);
+  const newAgent = proxy && (await proxyAgents(proxy));
   const flags = Object.entries({ kubeconfig, context }).flatMap(([flag, value]) =>
     value ? [`--${flag}`, shellWord(value)] : [],
   );
@@ -59,7 +60,7 @@ export async function loadKubernetesCluster(
     commandPrefix: `${programName()} ${flags.join(" ")}`,
     kubectlPrefix: `kubectl ${flags.join(" ")}`,
     connect: () => {
-      const https = httpsTransport(access);
+      const https = httpsTransport(access, { newAgent });
       const transport: Transport = {
         ...https,
         exchange: (request) =>

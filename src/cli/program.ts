@@ -164,7 +164,7 @@ function checkClusterFlags(program: Command, command: Command): void {
 async function selectCluster(flags: ClusterFlags, command: Command, session: Session): Promise<void> {
   if (flags.kubeconfig === undefined && flags.context === undefined) return;
   const { loadKubernetesCluster } = await import("./kubernetes-cluster.ts");
-  session.kubernetes = await loadKubernetesCluster(flags, session.interrupted, session.warn);
+  session.kubernetes = await loadKubernetesCluster(flags, session.interrupted);
   if (command.getOptionValueSource("namespace") === "default")
     command.setOptionValue("namespace", session.kubernetes.namespace);
 }

@@ -22,3 +22,10 @@ test("does not warn about a valid spec", () => {
   expect(warnings({})).toEqual([]);
   expect(warnings({ ports: [{ portPolicy: "Static", hostPort: 7000 }], counters: { rooms: {} } })).toEqual([]);
 });
+
+test("warns about memory in thousandths of a byte", () => {
+  const resources = { requests: { cpu: "512m", memory: "512m" }, limits: { memory: "1181116006400m" } };
+  expect(warnings({ template: { spec: { containers: [{ name: "game", resources }] } } })).toEqual([
+    expect.stringMatching(/^spec.template.spec.containers\[0\].resources.requests\[memory\]: .*512Mi/),
+  ]);
+});

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { manifestError, SOURCES } from "./manifest-errors/source.ts";
 import { type AllManifests, readAllManifests, readManifests } from "./manifests.ts";
 
 let folder: string;
@@ -146,12 +147,12 @@ test("a folder expands to the manifests directly in it, sorted by name", async (
 });
 
 test.each([
-  ["UTF-8", (text: string) => Buffer.from(text)],
-  ["UTF-16LE", (text: string) => Buffer.from(text, "utf16le")],
-  ["UTF-16BE", (text: string) => Buffer.from(text, "utf16le").swap16()],
-])("reads YAML and JSON in %s, with or without a byte order mark", async (_name, encode) => {
+  ["UTF-8", (text: string) => Buffer.from(text), ["\ufeff", ""]],
+  ["UTF-16LE", (text: string) => Buffer.from(text, "utf16le"), ["\ufeff"]],
+  ["UTF-16BE", (text: string) => Buffer.from(text, "utf16le").swap16(), ["\ufeff"]],
+])("reads YAML and JSON in %s", async (_name, encode, marks) => {
   const manifest = { apiVersion: "v1", kind: "ConfigMap", metadata: {}, data: { motd: "Grüße 🎮" } };
-  for (const mark of ["\ufeff", ""]) {
+  for (const mark of marks) {
     expect(await read(encode(`${mark}${HEAD}data:\r\n  motd: Grüße 🎮\r\n`))).toEqual([manifest]);
     expect(await read(encode(mark + JSON.stringify(manifest)), "m.json")).toEqual([manifest]);
   }
@@ -165,4 +166,15 @@ test("rejects a whole folder that has a kustomization", async () => {
 
 test("reads CR line endings", async () => {
   expect(await first(`# settings\n${HEAD}`.replaceAll("\n", "\r"))).toMatchObject({ kind: "ConfigMap" });
+});
+
+test("names a pasted Markdown fence", async () => {
+  await expect(read(`\`\`\`yaml\n${HEAD}\`\`\`\n`)).rejects.toThrow("line 1 is a Markdown code fence");
+  await expect(read(`${HEAD}\`\`\`\n`)).rejects.toThrow("line 3 is a Markdown code fence");
+});
+
+test("an error about a number shows how the file spells it", async () => {
+  const [manifest] = await read(`${HEAD}data: { version: 1.10 }\n`);
+  const error = await manifestError(SOURCES.get(manifest!), [{ path: ["data", "version"], message: "found 1.1" }]);
+  expect(error.message).toContain("1.10");
 });

@@ -7,28 +7,25 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { nearestName } from "#runtime/nearest-word.ts";
-import { decodeTextFile, encodingWarning } from "#runtime/yaml/encoding.ts";
+import { decodeText, EncodingError, readBytes } from "#runtime/text-file.ts";
 import { StadionError } from "./errors.ts";
 import { manifestError, type Problem, SOURCES, type Source, SourceText } from "./manifest-errors/source.ts";
 
 export const MAX_FILE_BYTES = 64 * 1024 * 1024;
-
-/** Receives the warning about a file in another encoding. */
-export type Warn = (warning: string) => void;
 
 /**
  * Reads the objects in a YAML or JSON file, or standard input for `-`, and expands Lists. YAML is parsed as in kubectl:
  * `on` and `yes` are true, while dates and `12:30` are strings. Throws `StadionError`: `Refused` for invalid content,
  * and `Usage` if the file cannot be read.
  */
-export async function readManifests(file: string, warn?: Warn): Promise<readonly KubeObject[]> {
-  const objects = await objectsIn(file, warn);
+export async function readManifests(file: string): Promise<readonly KubeObject[]> {
+  const objects = await objectsIn(file);
   if (objects.length === 0) throw new StadionError("Refused", `${inputName(file)} contains no manifests`);
   return objects;
 }
 
-async function objectsIn(file: string, warn: Warn | undefined): Promise<readonly KubeObject[]> {
-  return parseManifests(inputName(file), await contentOf(file, warn), file.endsWith(".json"));
+async function objectsIn(file: string): Promise<readonly KubeObject[]> {
+  return parseManifests(inputName(file), await contentOf(file), file.endsWith(".json"));
 }
 
 /** How messages name a file argument. */
@@ -73,7 +70,7 @@ export interface AllManifests {
  * kubectl, empty files are skipped and an invalid file does not block the others. Throws `StadionError` if a file is
  * missing or no manifest is found.
  */
-export async function readAllManifests(given: readonly string[], warn?: Warn): Promise<AllManifests> {
+export async function readAllManifests(given: readonly string[]): Promise<AllManifests> {
   const files = (await Promise.all(given.map(filesAt))).flat();
   const kustomization = files.find((file) => /^kustomization\.ya?ml$/.test(basename(file)));
   if (kustomization)
@@ -85,7 +82,7 @@ export async function readAllManifests(given: readonly string[], warn?: Warn): P
   const fileErrors: StadionError[] = [];
   for (const file of files) {
     try {
-      for (const object of await objectsIn(file, warn)) manifests.push(object);
+      for (const object of await objectsIn(file)) manifests.push(object);
     } catch (error) {
       if (!(error instanceof StadionError && error.code === "Refused")) throw error;
       fileErrors.push(error);
@@ -131,26 +128,16 @@ function jsonOf(content: string): JsonValue | undefined {
 }
 
 /** The text of a file, or of standard input for `-`. Rejects with `StadionError`. */
-export async function contentOf(file: string, warn: Warn | undefined): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
+export async function contentOf(file: string): Promise<string> {
   try {
-    for await (const chunk of (file === "-" ? process.stdin : createReadStream(file)) as AsyncIterable<Buffer>) {
-      size += chunk.length;
-      if (size > MAX_FILE_BYTES) break;
-      chunks.push(chunk);
-    }
+    return decodeText(await readBytes(file === "-" ? process.stdin : createReadStream(file), MAX_FILE_BYTES));
   } catch (cause) {
+    if (cause instanceof InputLimitError || cause instanceof EncodingError)
+      throw new StadionError("Refused", `${inputName(file)} ${cause.message}`, { cause });
     const { code, message } = cause as NodeJS.ErrnoException;
     const why = code === "ENOENT" ? "no such file" : code === "EISDIR" ? "it is a folder" : message;
     throw new StadionError("Usage", `cannot read ${file}: ${why}`, { cause });
   }
-  if (size > MAX_FILE_BYTES)
-    throw new StadionError("Refused", `${inputName(file)} is larger than ${MAX_FILE_BYTES} bytes`);
-  const bytes = Buffer.concat(chunks);
-  const warning = encodingWarning(inputName(file), bytes);
-  if (warning) warn?.(warning);
-  return decodeTextFile(bytes);
 }
 
 async function checked(items: readonly Item[]): Promise<readonly KubeObject[]> {

@@ -11,6 +11,8 @@ export const MAX_MESSAGE_VALUES = 100_000;
 export const MAX_OBJECT_VALUES = 250_000;
 /** Values in one manifest file, which can hold many objects. */
 export const MAX_FILE_VALUES = 2_000_000;
+/** The size of a kubeconfig, or of the file of `sdk-server --local`. */
+export const MAX_CONFIG_BYTES = 16 * 1024 * 1024;
 /** Tokens in one YAML document, including white space and comments. The parser keeps all of them in memory. */
 export const MAX_YAML_TOKENS = 1_200_000;
 /** Text that YAML aliases may add to one body or file. */

@@ -175,7 +175,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
     throw new StadionError("Usage", "specify a fleet or --filename, not both");
   const { selector, label, filename } = options;
   if (selector && filename !== undefined) throw new StadionError("Usage", "specify --selector or --filename, not both");
-  const request = filename === undefined ? allocationOf(fleet, selector) : await readAllocation(session, filename);
+  const request = filename === undefined ? allocationOf(fleet, selector) : await readAllocation(filename);
   await using connection = session.connect();
   const namespace = request.metadata.namespace ?? options.namespace;
   if (label && filename === undefined)
@@ -278,8 +278,8 @@ const allocationOf = (fleet: string | undefined, selector?: Requirements): GameS
   spec: fleet === undefined && !selector ? {} : { selectors: [selectorOf(fleet, selector)] },
 });
 
-async function readAllocation(session: Session, file: string): Promise<GameServerAllocation> {
-  const [manifest, ...more] = await readManifests(file, session.warn);
+async function readAllocation(file: string): Promise<GameServerAllocation> {
+  const [manifest, ...more] = await readManifests(file);
   const { apiVersion, kind } = allocationOf(undefined);
   if (!manifest || more.length > 0 || manifest.kind !== kind || manifest.apiVersion !== apiVersion)
     throw new StadionError("Usage", `${file} must contain exactly one ${kind} of ${apiVersion}`);

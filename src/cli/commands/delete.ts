@@ -84,7 +84,7 @@ async function remove(session: Session, words: readonly string[], options: Delet
   if (words.length > 0 && named.length === 0 && !several)
     throw new StadionError("Usage", `specify which ${words[0]} to delete with a name, --selector or --all`);
   if (options.timeout !== undefined && !options.drain) throw new StadionError("Usage", "--timeout requires --drain");
-  const { manifests, fileErrors } = await readAllManifests(filename ?? [], session.warn);
+  const { manifests, fileErrors } = await readAllManifests(filename ?? []);
 
   await using connection = session.connect();
   const { transport } = connection;

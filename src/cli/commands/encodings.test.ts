@@ -1,4 +1,4 @@
-/** Every command that reads YAML or JSON warns about a file that is in neither UTF-8 nor UTF-16, and still uses it. */
+/** Every command that reads YAML or JSON refuses a file that is in neither UTF-8 nor UTF-16. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -18,7 +18,6 @@ test.each([
   ["--data-dir DIR allocate -f FILE", ALLOCATION],
   ["simulate -f FILE --trace TRACE", AUTOSCALER],
   ["migrate check --values FILE", {}],
-  ["get fleets --kubeconfig FILE", {}],
 ])("%s", async (command, content) => {
   vi.stubEnv("KUBECONFIG", "/nowhere/kubeconfig");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -39,7 +38,7 @@ test.each([
   }
   const [control, result] = results;
   expect(control?.err).not.toContain("UTF-8");
-  expect(result?.err).toMatch(/^Warning: \S+input\.yaml:2: .*Windows-1252/m);
+  expect(result?.err).toMatch(/^error: \S+input\.yaml .*save it as UTF-8/m);
   expect(result?.err).not.toContain("teau");
-  expect(result?.code).toBe(control?.code);
+  expect(result).toMatchObject({ code: 1, out: "" });
 });

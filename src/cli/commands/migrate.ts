@@ -47,8 +47,8 @@ export function addMigrate(program: Command, session: Session): void {
 }
 
 async function check(session: Session, { namespace, values: files, output }: CheckOptions): Promise<void> {
-  const values = files && (await readValuesFiles(files, session.warn));
-  session.kubernetes ??= await loadKubernetesCluster({}, session.interrupted, session.warn);
+  const values = files && (await readValuesFiles(files));
+  session.kubernetes ??= await loadKubernetesCluster({}, session.interrupted);
   await using connection = session.connect();
   const report = buildReport(await readSnapshot(connection.client, { namespace, values }), systemClock.now());
   session.terminal.out(

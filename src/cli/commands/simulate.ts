@@ -120,7 +120,7 @@ async function simulate(session: Session, options: SimulateOptions, version: str
   const inputs = [options.trace, ...options.filename];
   if (inputs.filter((file) => file === "-").length > 1)
     throw new StadionError("Usage", "only one of -f and --trace can read standard input");
-  const candidates = await readCandidates(options.filename, version, session.warn);
+  const candidates = await readCandidates(options.filename, version);
   if (options.chart) await checkChartFile(options.chart, [...inputs, ...candidates.map(({ file }) => file)]);
   using trace = await openTrace(options.trace, options, interrupted);
   const scenario = scenarioOf(options, trace.summary.unit);

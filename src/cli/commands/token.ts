@@ -175,11 +175,7 @@ async function copy(session: Session, name: string, options: CopyOptions, ownKub
     );
   const kubernetes = dataDir
     ? undefined
-    : await loadKubernetesCluster(
-        { context, kubeconfig: toKubeconfig ?? ownKubeconfig },
-        session.interrupted,
-        session.warn,
-      );
+    : await loadKubernetesCluster({ context, kubeconfig: toKubeconfig ?? ownKubeconfig }, session.interrupted);
   const target = kubernetes?.connect() ?? connect(dataDir, clock);
   try {
     session.terminal.out(`token ${name} ${await copyToken(token, target.client).catch(explainMissingKind)}`);

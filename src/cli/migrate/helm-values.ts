@@ -4,7 +4,7 @@ import type { Secret } from "#api/core/resources.ts";
 import { InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
-import { contentOf, type Warn } from "#operations/manifests.ts";
+import { contentOf } from "#operations/manifests.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
 
 export interface Release {
@@ -59,9 +59,9 @@ export function decodeRelease({ metadata: { labels }, data }: Secret): Release {
 }
 
 /** Later files and documents override earlier ones, as with Helm's `-f`. Rejects with `StadionError`. */
-export async function readValuesFiles(files: readonly string[], warn?: Warn): Promise<JsonObject> {
+export async function readValuesFiles(files: readonly string[]): Promise<JsonObject> {
   let values: JsonObject = {};
-  for (const file of files) values = documentsOf(file, await contentOf(file, warn)).reduce(merge, values);
+  for (const file of files) values = documentsOf(file, await contentOf(file)).reduce(merge, values);
   // Helm reads every number as a double.
   return JSON.parse(stringifyJson(values));
 }

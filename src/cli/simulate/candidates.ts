@@ -5,7 +5,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { offlineAdmission } from "#local/offline-admission.ts";
 import { StadionError } from "#operations/errors.ts";
-import { filesAt, inputName, readManifests, type Warn } from "#operations/manifests.ts";
+import { filesAt, inputName, readManifests } from "#operations/manifests.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 
 export interface Candidate {
@@ -19,11 +19,7 @@ export interface Candidate {
 export const MAX_CANDIDATES = 20;
 
 /** A Fleet comes from its autoscaler's file, or else from any other. Other kinds are ignored. Throws `StadionError`. */
-export async function readCandidates(
-  given: readonly string[],
-  version: string,
-  warn: Warn,
-): Promise<readonly Candidate[]> {
+export async function readCandidates(given: readonly string[], version: string): Promise<readonly Candidate[]> {
   // Schedules follow the trace's dates, so one that has ended by now is still valid.
   const admit = offlineAdmission(version, 0);
   const autoscalers: { file: string; autoscaler: FleetAutoscaler }[] = [];
@@ -31,7 +27,7 @@ export async function readCandidates(
   for (const path of given) {
     const found = autoscalers.length + fleets.length;
     for (const file of await filesAt(path))
-      for (const manifest of await readManifests(file, warn)) {
+      for (const manifest of await readManifests(file)) {
         try {
           if (manifest.kind === FLEETS.kind) fleets.push({ file, fleet: admit(FLEETS, manifest) });
           if (manifest.kind === FLEETAUTOSCALERS.kind)

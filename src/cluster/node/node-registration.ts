@@ -37,10 +37,11 @@ const RENEW_MS = 10_000;
 const RETRY_MS = 1_000;
 /** How often the Node is updated even if nothing changed. */
 const REPORT_MS = 300_000;
+export const MAX_PODS = 1_000;
 
 /** The machine's resources. CPU and memory can be overridden to leave some for other work. */
 export function machineCapacity(): ResourceList {
-  return { cpu: String(availableParallelism()), memory: `${Math.floor(totalmem() / 1024)}Ki`, pods: "1000" };
+  return { cpu: String(availableParallelism()), memory: `${Math.floor(totalmem() / 1024)}Ki`, pods: String(MAX_PODS) };
 }
 
 /** The well-known Kubernetes labels for this machine. */

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { stringify } from "yaml";
+import { MAX_CONFIG_BYTES } from "#api/meta/input-limits.ts";
 import { intermediateCa } from "#net/testing/intermediate-ca.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { AccessError } from "./cluster-access.ts";
@@ -117,6 +118,26 @@ describe("a kubeconfig", () => {
     expect((error as Error).message).toMatch(message);
     expect((error as Error).message).toContain(file);
   });
+});
+
+describe("a kubeconfig that kubectl accepts", () => {
+  const text = `# château\n${stringify(config())}`;
+  test.each([
+    ["in UTF-16", Buffer.from(`\ufeff${text}`, "utf16le")],
+    ["in Windows-1252", Buffer.from(text, "latin1")],
+    ["with an empty proxy-url", stringify(config({ "proxy-url": "" }))],
+    ["with empty impersonation", stringify(config({}, { as: null, "as-groups": [], "as-user-extra": {} }))],
+  ])("loads %s, also after an empty file", async (_what, content) => {
+    const file = join(folder(), "config");
+    writeFileSync(file, content);
+    for (const files of [file, written("") + delimiter + file])
+      expect(await kubeconfigAccess(files, { clock })).toMatchObject({ server: "https://near.example:6443" });
+  });
+});
+
+test("refuses a kubeconfig that is too large", async () => {
+  const file = written(" ".repeat(MAX_CONFIG_BYTES + 1));
+  await expect(kubeconfigAccess(file, { clock })).rejects.toThrow(`${file} is larger than ${MAX_CONFIG_BYTES} bytes`);
 });
 
 describe("several kubeconfigs", () => {

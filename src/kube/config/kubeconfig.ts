@@ -1,9 +1,10 @@
+import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, delimiter, dirname, resolve } from "node:path";
+import { InputLimitError, MAX_CONFIG_BYTES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { encodingWarning } from "#runtime/yaml/encoding.ts";
 import { AccessError, type ClusterAccess } from "./cluster-access.ts";
 import type { ExecPlugin, PluginAccess } from "./exec-credentials.ts";
 import { renewedFile } from "./renewed-file.ts";
@@ -13,8 +14,6 @@ export interface KubeconfigOptions {
   readonly clock: Clock;
   /** Runs credential plugins. Without it, as in the sidecar, a user with `exec` is rejected. */
   readonly exec?: (plugin: ExecPlugin, clock: Clock) => Promise<PluginAccess>;
-  /** Receives the warning about a file in another encoding. */
-  readonly warn?: (warning: string) => void;
 }
 
 /** Fields that are rejected, because ignoring them would change the route or the identity of requests. */
@@ -27,14 +26,14 @@ const unsupported: Readonly<Record<"cluster" | "user", readonly string[]>> = {
  * Loads the current or named context (Kubernetes, "Organizing Cluster Access Using kubeconfig Files").
  *
  * As in `KUBECONFIG`, multiple files are separated by `:` (`;` on Windows). The first file to define an entry or the
- * current context wins, and entries are not merged. Missing files are skipped if at least one exists. Certificates,
+ * current context wins, and entries are not merged. Empty files are skipped, and so are missing ones if one exists. Certificates,
  * keys and tokens can be inline or in separate files. Rejects with an `AccessError` that names the file and field.
  */
 export async function kubeconfigAccess(
   files: string,
-  { context: wanted, clock, exec, warn }: KubeconfigOptions,
+  { context: wanted, clock, exec }: KubeconfigOptions,
 ): Promise<ClusterAccess> {
-  const config = await loadAll([...new Set(files.split(delimiter).filter((file) => file !== ""))], warn);
+  const config = await loadAll([...new Set(files.split(delimiter).filter((file) => file !== ""))]);
   const contextName = wanted ?? config.currentContext;
   const context = config.entry("contexts", "context", contextName);
   const cluster = config.entry("clusters", "cluster", context.text("cluster"));
@@ -115,8 +114,8 @@ function execPlugin(exec: Part, cluster: Part, authority: string | undefined): E
   };
 }
 
-async function loadAll(files: readonly string[], warn: KubeconfigOptions["warn"]): Promise<Kubeconfig> {
-  const loaded = await Promise.allSettled(files.map((file) => load(file, warn)));
+async function loadAll(files: readonly string[]): Promise<Kubeconfig> {
+  const loaded = await Promise.allSettled(files.map(load));
   const found = loaded.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
   const readErrors = loaded.flatMap((each) => (each.status === "rejected" ? [each.reason] : []));
   const serious =
@@ -125,17 +124,16 @@ async function loadAll(files: readonly string[], warn: KubeconfigOptions["warn"]
   return new Kubeconfig(found);
 }
 
-async function load(file: string, warn: KubeconfigOptions["warn"]): Promise<Part> {
+async function load(file: string): Promise<Part> {
   let value: unknown;
   try {
-    const bytes = await readFile(file);
-    const warning = encodingWarning(file, bytes);
-    if (warning) warn?.(warning);
-    value = await parsed(bytes.toString());
+    const { decodeText, readBytes } = await import("#runtime/text-file.ts");
+    // Nothing in it is stored, so an accent in another encoding must not lock its user out.
+    const text = decodeText(await readBytes(createReadStream(file), MAX_CONFIG_BYTES), { fatal: false });
+    value = (await parsed(text)) ?? {};
   } catch (cause) {
-    throw new AccessError(`the kubeconfig ${file} cannot be read: ${messageOf(cause)}`, {
-      cause,
-    });
+    const why = cause instanceof InputLimitError ? cause.message : `cannot be read: ${messageOf(cause)}`;
+    throw new AccessError(`the kubeconfig ${file} ${why}`, { cause });
   }
   if (isJsonObject(value)) return new Part(file, value);
   throw new AccessError(`the kubeconfig ${file} does not contain an object`);
@@ -153,6 +151,9 @@ async function parsed(text: string): Promise<unknown> {
   const { default: yaml } = await import("yaml");
   return yaml.parse(text);
 }
+
+const isEmpty = (value: JsonValue): boolean =>
+  value === "" || (typeof value === "object" && Object.keys(value ?? {}).length === 0);
 
 /** A merged view of several files. */
 class Kubeconfig {
@@ -211,7 +212,7 @@ class Part {
   }
 
   refuse(kind: "cluster" | "user"): void {
-    const found = unsupported[kind].find((name) => this.#members[name] !== undefined);
+    const found = unsupported[kind].find((name) => !isEmpty(this.#members[name] ?? ""));
     if (found !== undefined) throw this.accessError(`${found} of a ${kind} is not supported`);
   }
 

@@ -1,9 +1,22 @@
-import type { Agent, ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from "node:http";
+import type {
+  Agent,
+  AgentOptions,
+  ClientRequest,
+  IncomingHttpHeaders,
+  IncomingMessage,
+  RequestOptions,
+} from "node:http";
 import type { Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { warningsOf } from "#net/http/warning-headers.ts";
 
-export type TlsOptions = Pick<ConnectionOptions, "ca" | "cert" | "key" | "servername" | "rejectUnauthorized">;
+export type TlsOptions = Pick<
+  ConnectionOptions,
+  "ca" | "cert" | "key" | "servername" | "rejectUnauthorized" | "checkServerIdentity"
+>;
+
+/** Creates the agent that opens a pool's connections. */
+export type NewAgent = (options: AgentOptions) => Agent;
 
 /** Time allowed for the TCP and TLS handshakes. */
 const CONNECT_TIMEOUT_MS = 8_000;
@@ -17,6 +30,8 @@ export type ServerAddress =
       readonly origin: string;
       /** A function is called before each request, so that certificates can be renewed. */
       readonly tls?: TlsOptions | (() => Promise<TlsOptions>);
+      /** By default, connections are direct. */
+      readonly newAgent?: NewAgent;
     };
 
 export interface PoolRequest {
@@ -63,12 +78,10 @@ export class SilenceError extends Error {
 export async function openPool(address: ServerAddress, connections: number | undefined): Promise<ConnectionPool> {
   const secure = "origin" in address && address.origin.startsWith("https:");
   const { Agent, request } = secure ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
-  const agent = new Agent({
-    // Like kubectl, trust any certificate in a configured bundle, not only self-signed roots.
-    ...(secure && { allowPartialTrustChain: true }),
-    keepAlive: connections !== undefined,
-    maxSockets: connections ?? Number.POSITIVE_INFINITY,
-  });
+  const options = { keepAlive: connections !== undefined, maxSockets: connections ?? Number.POSITIVE_INFINITY };
+  const agent = ("origin" in address && address.newAgent?.(options)) || new Agent(options);
+  // Like kubectl, trust any certificate in a configured bundle, not only self-signed roots.
+  const trust = secure && { allowPartialTrustChain: true };
   const underWay = new Set<ClientRequest>();
   const tls = "tls" in address ? address.tls : undefined;
   let destroyed = false;
@@ -77,7 +90,7 @@ export async function openPool(address: ServerAddress, connections: number | und
       const tlsOptions = typeof tls === "function" ? await tls() : tls;
       if (destroyed) throw new Error("the connection pool is closed");
       return new Promise((resolve, reject) => {
-        const call = request({ ...target(address), ...tlsOptions, agent, ...optionsOf(message) });
+        const call = request({ ...target(address), ...trust, ...tlsOptions, agent, ...optionsOf(message) });
         if ("origin" in address) call.once("socket", (socket) => detectDeadPeer(socket, secure, address.origin));
         if (message.beforeSend) call.once("socket", message.beforeSend);
         underWay.add(call);
@@ -133,7 +146,12 @@ function detectDeadPeer(socket: Socket, secure: boolean, origin: string): void {
 function target(address: ServerAddress): RequestOptions & { readonly servername?: string } {
   if ("socketPath" in address) return { socketPath: address.socketPath, servername: "" };
   const { hostname, port, protocol } = new URL(address.origin);
-  return { hostname: hostname.replace(/^\[|\]$/g, ""), port, ...(protocol === "http:" && { servername: "" }) };
+  return {
+    hostname: hostname.replace(/^\[|\]$/g, ""),
+    port,
+    protocol,
+    ...(protocol === "http:" && { servername: "" }),
+  };
 }
 
 const optionsOf = ({ method, path, headers, body, signal, responseTimeoutMs }: PoolRequest): RequestOptions => ({

@@ -126,3 +126,12 @@ test("describeApiFailure reports an expired server certificate", async () => {
   const access = { server: await serve({ key, cert }), authority: old.certificate, namespace };
   expect(await requestWith(access).catch(describeApiFailure)).toBe("API server certificate has expired");
 });
+
+test("checks an address as the server name against the certificate", async () => {
+  const issued = await authority.issue({ commonName: "api", names: [], addresses: ["127.0.0.9"] });
+  const server = await serve({ key: issued.key, cert: issued.certificate });
+  const access = { server, namespace, authority: authority.certificate };
+  expect(await requestWith({ ...access, serverName: "127.0.0.9" })).toMatchObject({ path: "/version" });
+  await expect(requestWith({ ...access, serverName: "127.0.0.8" })).rejects.toThrow(TransportError);
+  await expect(requestWith(access)).rejects.toThrow(TransportError);
+});

@@ -103,6 +103,13 @@ const customTags = (tags: Tags): Tags => [
 
 const MAX_EXCERPT = 80;
 
+/** A manifest that was copied from a web page or a chat can include one. */
+function markdownFence(source: string, lines: LineCounter): string | undefined {
+  const offset = source.search(/^```/m);
+  const line = offset < 0 ? undefined : lines.lineStarts.indexOf(offset) + 1;
+  return line ? `line ${line} is a Markdown code fence: remove it` : undefined;
+}
+
 function located(
   { message, pos: [offset] }: YAMLError,
   source: string,
@@ -113,7 +120,7 @@ function located(
   const indent = Math.min(col - 1, MAX_EXCERPT / 2);
   const [excerpt] = source.slice(offset - indent, offset - indent + MAX_EXCERPT).split(/\r?\n/, 1);
   // The parser notices such a space on its own line or the next.
-  const hint = unusualSpace(source, lines, [line, line - 1]);
+  const hint = unusualSpace(source, lines, [line, line - 1]) ?? markdownFence(source, lines);
   const position = `at line ${line}, column ${col}${hint ? ` (${hint})` : ""}`;
   // A message quotes the input after a colon, or as an alias.
   if (isSecret) return new SyntaxError(`${message.replace(/: .*| \*\S+/gs, "")} ${position}`);

@@ -9,7 +9,7 @@ export type FieldPath = readonly (string | number)[];
 export interface FieldLine {
   /** Starts at 1. */
   readonly line: number;
-  /** Describes a character at the field that looks like a space but is not one. */
+  /** Describes what YAML reads differently from how it looks. */
   readonly hint?: string;
 }
 
@@ -41,7 +41,7 @@ export class YamlLines {
     if (line === undefined) return undefined;
     // Without a real space after its colon, a nested mapping is read as its parent's text.
     const lines = isScalar(value) ? [line, this.#lineOf(value) ?? line] : [line];
-    return { line, hint: unusualSpace(this.#source, this.#lines, lines) };
+    return { line, hint: unusualSpace(this.#source, this.#lines, lines) ?? conversion(value) };
   }
 
   #lineOf(node: unknown): number | undefined {
@@ -63,6 +63,12 @@ export class YamlLines {
     }
     return this.#current;
   }
+}
+
+/** An error shows the parsed value, such as `1.1` for `1.10`, and quoting that would change it. */
+function conversion(node: unknown): string | undefined {
+  if (!isScalar(node) || !node.source || typeof node.value === "string") return undefined;
+  return node.source === String(node.value) ? undefined : `YAML reads ${node.source} as ${node.value}`;
 }
 
 const resolved = (node: unknown, document: Document): unknown => (isAlias(node) ? node.resolve(document) : node);

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
+import { MAX_CONFIG_BYTES } from "#api/meta/input-limits.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { GameServerFile } from "./game-server-file.ts";
@@ -38,10 +39,10 @@ status: { adress: 127.0.0.1 }
   ]);
 });
 
-test("warns about a file in Windows-1252, and reads it", async () => {
-  const { gameServer, warnings } = await read(Buffer.from("metadata: { name: mine }\n# château\n", "latin1"));
-  expect(gameServer.metadata.name).toBe("mine");
-  expect(warnings).toEqual([expect.stringMatching(/server\.yaml:2: .*Windows-1252/)]);
+test("refuses a file in Windows-1252, and one that is too large", async () => {
+  const western = Buffer.from("metadata: { name: château }\n", "latin1");
+  await expect(read(western)).rejects.toThrow(/server\.yaml .*UTF-8/);
+  await expect(read(Buffer.alloc(MAX_CONFIG_BYTES + 1, " "))).rejects.toThrow(`${MAX_CONFIG_BYTES} bytes`);
 });
 
 test("a complete manifest causes no warnings, whatever its Pod template and counter names", async () => {

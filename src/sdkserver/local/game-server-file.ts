@@ -1,16 +1,17 @@
 /** Loads and watches the GameServer file of local mode. */
 
-import { readFile, stat } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { checkJsonLimits, InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
+import { checkJsonLimits, InputLimitError, MAX_CONFIG_BYTES, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonValue, parseJson } from "#api/meta/json.ts";
 import { GameServerSchema } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { decodeTextFile, encodingWarning } from "#runtime/yaml/encoding.ts";
+import { decodeText, EncodingError, readBytes } from "#runtime/text-file.ts";
 import { toSdkGameServer } from "../sdk-message.ts";
 import { findTypeError, unknownFields } from "./manifest-errors.ts";
 
@@ -56,24 +57,11 @@ export class GameServerFile {
   /** The file's first document, YAML or JSON, without any defaults. Rejects with `GameServerFileError`. */
   async read(): Promise<FileContent> {
     this.#seen = await this.#look();
-    let bytes: Buffer;
     try {
-      bytes = await readFile(this.path);
+      const document = await documentOf(decodeText(await readBytes(createReadStream(this.path), MAX_CONFIG_BYTES)));
+      return { gameServer: gameServerOf(document, this.#gates), warnings: unknownFields(document) };
     } catch (cause) {
-      const { code, message } = cause as NodeJS.ErrnoException;
-      const why = code === "ENOENT" ? "Could not find file" : "Could not read file";
-      throw new GameServerFileError(`${why}: ${this.path}${code === "ENOENT" ? "" : `: ${message}`}`, { cause });
-    }
-    const encoding = encodingWarning(this.path, bytes);
-    try {
-      const document = await documentOf(decodeTextFile(bytes));
-      const warnings = [...(encoding ? [encoding] : []), ...unknownFields(document)];
-      return { gameServer: gameServerOf(document, this.#gates), warnings };
-    } catch (cause) {
-      throw new GameServerFileError(
-        `${this.path}${cause instanceof InputLimitError ? "" : ":"} ${(cause as Error).message}`,
-        { cause },
-      );
+      throw new GameServerFileError(describeFailure(this.path, cause as Error), { cause });
     }
   }
 
@@ -109,6 +97,12 @@ export class GameServerFile {
       return undefined;
     }
   }
+}
+
+function describeFailure(path: string, error: NodeJS.ErrnoException): string {
+  if (error.code === "ENOENT") return `Could not find file: ${path}`;
+  if (error.syscall) return `Could not read file: ${path}: ${error.message}`;
+  return `${path}${error instanceof InputLimitError || error instanceof EncodingError ? "" : ":"} ${error.message}`;
 }
 
 async function documentOf(content: string): Promise<JsonValue> {

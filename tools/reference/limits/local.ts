@@ -1,6 +1,7 @@
 /** The limits of the local cluster and of the tools on a user's machine. */
 
 import * as groups from "#allocation/report/request-counts.ts";
+import * as input from "#api/meta/input-limits.ts";
 import * as object from "#api/meta/object.ts";
 import * as patch from "#api/meta/patch/json-patch.ts";
 import * as simulate from "#cli/commands/simulate.ts";
@@ -15,6 +16,7 @@ import * as config from "#cluster/apiserver/builtins/config.ts";
 import * as merge from "#cluster/apiserver/patch/strategic-merge.ts";
 import * as agent from "#cluster/node/agent.ts";
 import * as endedLogs from "#cluster/node/logs/ended-logs.ts";
+import * as node from "#cluster/node/node-registration.ts";
 import * as objects from "#cluster/store/objects.ts";
 import * as cache from "#dashboard/cluster-cache.ts";
 import * as clusters from "#dashboard/clusters.ts";
@@ -54,6 +56,7 @@ export const LOCAL_LIMITS: LimitTables = {
       "Field ownership in server-side apply",
       `Tracked to ${count(fieldSet.MAX_PATH_STEPS)} levels, or paths of ${count(fieldSet.MAX_PATH_CHARS)} characters`,
     ],
+    ["Game servers and other Pods", `${count(node.MAX_PODS)}. Further ones wait, with "Too many pods".`],
     ["Path of the data folder, except on Windows", size(folder.MAX_PATH_BYTES)],
     ["Backup", `${size(archive.MAX_BYTES)}, ${count(archive.MAX_FILES)} files`],
     [
@@ -70,6 +73,7 @@ export const LOCAL_LIMITS: LimitTables = {
   ],
   cli: [
     ["Manifest file", size(manifests.MAX_FILE_BYTES)],
+    ["Kubeconfig, or the file of `sdk-server --local`", size(input.MAX_CONFIG_BYTES)],
     ["Errors shown per object", count(problems.MAX_PROBLEMS)],
     ["`logs --follow`", `${count(logs.MAX_FOLLOWED)} servers at a time`],
     ["`--ready-on-log`", `Searches the first ${count(line.MAX_LINE_CHARS)} characters of a line`],
