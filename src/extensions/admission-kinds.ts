@@ -26,6 +26,7 @@ import { safeguardWarnings } from "#rules/fleet/safeguards.ts";
 import { cordonGraceWarnings } from "#rules/gameserver/cordon-grace.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
 import { sdkPortWarnings } from "#rules/pod/sdk-ports.ts";
+import { stopCommandWarnings } from "#rules/pod/stop-command.ts";
 import { runnerErrors, runnerWarnings } from "#rules/pod/validate-runner.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
@@ -204,7 +205,9 @@ function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
         ...(kind.warnings?.(object) ?? []),
         ...nodeSdkWarnings(templateOf(object), path),
         // A set would log the warning again for each server.
-        ...(name === "GameServer" && inSet(object) ? [] : runnerWarnings(specOf(object), child(path, "spec"))),
+        ...(name === "GameServer" && inSet(object)
+          ? []
+          : [runnerWarnings, stopCommandWarnings].flatMap((check) => check(specOf(object), child(path, "spec")))),
       ],
     };
   };

@@ -4,13 +4,15 @@
  */
 import { CloudProductError } from "#api/agones/cloud-product/cloud-product.ts";
 import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse, AdmissionRule } from "#api/meta/admission.ts";
+import type { FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { invalidObject, statusError } from "#api/meta/status.ts";
 import { DecodeError } from "./admission-decode.ts";
 import { type AgonesAdmissionOptions, createKinds, type KindAdmission, kindKey } from "./admission-kinds.ts";
 import { clearingPatch } from "./field-tracking.ts";
-import { lacksReplicas, withReplicas } from "./fleet-replicas.ts";
+import { lacksReplicas, shrinksByManifest, withAutoscalerWarning, withReplicas } from "./fleet-replicas.ts";
+import { newStopCommandErrors } from "./stop-commands.ts";
 import { restoreFields, typedUpdateRules } from "./typed-updates.ts";
 
 export type { AgonesAdmissionOptions } from "./admission-kinds.ts";
@@ -41,7 +43,12 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
     validate: {
       webhook: "validations.agones.dev",
       rules: rules("validated"),
-      admit: (request) => validate(request, kindOf(request)),
+      admit: (request) => {
+        const response = validate(request, kindOf(request));
+        return response.allowed && shrinksByManifest(request)
+          ? withAutoscalerWarning(response, request, options.client)
+          : response;
+      },
     },
   };
 }
@@ -60,7 +67,10 @@ function mutate(
   try {
     const { object: restored, warnings } = restoreFields(request, object);
     const getsDefaults = !subResource && kind.mutated.includes(operation);
-    const completed = getsDefaults ? kind.complete(kind.read(restored), operation, request) : restored;
+    const read = getsDefaults ? kind.read(restored) : undefined;
+    const errors = read ? newStopCommandErrors(request, read) : [];
+    if (errors.length > 0) return denied(request, object, errors);
+    const completed = read ? kind.complete(read, operation, request) : restored;
     const patch = [...diffJson(object, completed), ...(clearManagedFields ? clearingPatch(request) : [])];
     return patch.length === 0 ? allowed : { ...withWarnings(warnings), patch };
   } catch (error) {
@@ -80,15 +90,18 @@ function mutate(
 function validate(request: AdmissionRequest, kind: KindAdmission | undefined): AdmissionResponse {
   const { object, oldObject, operation } = request;
   if (!object || !kind?.validated.includes(operation)) return allowed;
-  const { group, kind: name } = request.kind;
   try {
     const errors = operation === "UPDATE" ? kind.updateErrors(object, oldObject ?? {}) : kind.createErrors(object);
-    if (errors.length === 0) return withWarnings(kind.warnings?.(object) ?? []);
-    return { allowed: false, status: invalidObject(group, name, nameOf(request, object), errors).status };
+    return errors.length === 0 ? withWarnings(kind.warnings?.(object) ?? []) : denied(request, object, errors);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return internalError(request, object, error.message);
   }
+}
+
+function denied(request: AdmissionRequest, object: JsonObject, errors: readonly FieldError[]): AdmissionResponse {
+  const { group, kind } = request.kind;
+  return { allowed: false, status: invalidObject(group, kind, nameOf(request, object), errors).status };
 }
 
 const withWarnings = (warnings: readonly string[]): AdmissionResponse =>

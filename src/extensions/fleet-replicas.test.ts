@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { defaultFleet } from "#api/agones/defaults.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -57,3 +57,24 @@ test("the size is kept, with a warning, if autoscalers cannot be listed", async 
     warnings: [expect.stringContaining("forbidden")],
   });
 });
+
+test.each([
+  ["kubectl", "arena", 0, 1, 1],
+  ["kubectl", "another", 0, 0, 1],
+  ["kubectl", "arena", 5, 0, 0],
+  ["kubectl", "arena", 6, 0, 0],
+  [undefined, "arena", 0, 0, 0],
+])(
+  "manager %s, an autoscaler of %s and replicas from 5 to %i give %i warnings after %i lookups",
+  async (fieldManager, target, replicas, warnings, lookups) => {
+    const client = await withAutoscalerOf(target);
+    const list = vi.spyOn(client, "list");
+    const { validate } = agonesAdmission({ gates: featureGates(), version: "1", client });
+    const [object, oldObject] = [replicas, 5].map((size) => defaultFleet(fleetOf("arena", size), "1"));
+    const request = { kind: FLEETS, operation: "UPDATE", namespace: "default", name: "arena", object, oldObject };
+    const response = await validate?.admit({ ...request, options: { fieldManager } } as unknown as AdmissionRequest);
+    expect(response?.allowed).toBe(true);
+    expect(response?.warnings?.filter((text) => text.includes('"buffer"')) ?? []).toHaveLength(warnings);
+    expect(list).toHaveBeenCalledTimes(lookups);
+  },
+);

@@ -20,6 +20,7 @@ import {
   rolloutState,
   whyNotApplicable,
 } from "#rules/fleet/rollout.ts";
+import { stopCommandWarnings } from "#rules/pod/stop-command.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 
@@ -75,12 +76,13 @@ export function rollbackWarning({ number, outcome, matches }: Revision): string 
   return `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
 }
 
-/** `rollbackWarning`, and the launch parameters that callers could no longer send. */
+/** `rollbackWarning`, the launch parameters that callers could no longer send, and a stop command that cannot work. */
 export function undoWarning({ spec }: Fleet, revision: Revision): string | undefined {
   const kept = new Set(revision.template.spec.launch?.parameters?.map(({ name }) => name));
   const lost = (spec.template.spec.launch?.parameters ?? []).map(({ name }) => name).filter((name) => !kept.has(name));
   const refusal = `revision ${revision.number} refuses requests that set the launch parameter ${lost.join(" or ")}`;
-  return [rollbackWarning(revision), lost.length > 0 && refusal].filter(Boolean).join("; ") || undefined;
+  const stops = stopCommandWarnings(revision.template.spec, "spec.template.spec");
+  return [rollbackWarning(revision), lost.length > 0 && refusal, ...stops].filter(Boolean).join("; ") || undefined;
 }
 
 /** Restores a revision's template. Returns `fleet` itself if it already has that template. */

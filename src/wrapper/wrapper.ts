@@ -1,5 +1,6 @@
 /** Runs an unmodified game server and makes its SDK calls. It runs in games' images, so it uses only APIs of Node.js 20. */
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
+import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
 import { GameProcess } from "./game-process.ts";
@@ -19,6 +20,9 @@ const failedStarts = () => import("./failed-start.ts");
 
 /** Resolves with the game's exit code, using a shell's codes for signals and for programs that cannot start. */
 export async function runWrapped(command: readonly string[], options: WrapperOptions): Promise<number> {
+  // A stored fleet may have such a command, and must still start.
+  const badStop = stopCommandProblem(options.stopCommand);
+  if (badStop) log(`warning: ${badStop}`);
   const sdk = new SdkReporter(log);
   const { readyOnLog, readyOnPort, protocol, drainSignal, playersCommand } = options;
   const port = readyOnPort === true ? Number(process.env.PORT) : readyOnPort;

@@ -1,4 +1,5 @@
 import { type Command, Option } from "commander";
+import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { Installation } from "#local/installation.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -41,6 +42,8 @@ Unlike run, it adds an autoscaler. For a game that saves or locks one world, giv
     )
     .action(async () => {
       const flags = definition.opts<Flags>();
+      const problem = stopCommandProblem(flags.stopCommand);
+      if (problem) throw new StadionError("Usage", problem);
       const describesGame =
         Boolean(flags.copy ?? flags.reuse ?? flags.parameter ?? flags.stopTarget) || wrapperFlags(flags).length > 0;
       const { args } = definition;

@@ -5,10 +5,11 @@ import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
 import { FLEETS } from "#api/agones/resources.ts";
+import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
-import { SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
+import { type ImageCommand, SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
 import { isGameWarning, printGameWarnings } from "#diagnosis/explain/warnings.ts";
 import { checkAddresses, pidOf } from "#diagnosis/host/game-ports.ts";
 import type { Client } from "#kube/client.ts";
@@ -25,6 +26,7 @@ import { Resources } from "#operations/resources.ts";
 import { checkRelease } from "#operations/snapshots/check-release.ts";
 import { scanBuild } from "#operations/snapshots/store.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
+import { wrapperFlagValues } from "#rules/pod/wrapper.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
 import { durationMs } from "../arguments.ts";
@@ -124,6 +126,7 @@ async function run(
   const place = async (): Promise<string> => {
     const before = await existingFleet(client, options.namespace, fleet);
     const { image, mappings, previous } = await chooseRunImage(client, fleet, mapping, before);
+    checkStopCommand(session, options, previous);
     const wanted = manifest(fleet, image, {
       protocol: options.protocol,
       env: options.env,
@@ -248,6 +251,15 @@ async function run(
   terminal.err(
     `For the game's output, run: ${session.commandPrefix} logs -f fleet/${fleet}${namespaceFlag(options.namespace)}`,
   );
+}
+
+/** Throws `StadionError` for a stop command that stands for a signal, unless the fleet has that command already. */
+function checkStopCommand({ warn }: Session, { stopCommand }: RunOptions, previous: ImageCommand | undefined): void {
+  const problem = stopCommandProblem(stopCommand);
+  if (!problem) return;
+  const stored = wrapperFlagValues(previous?.command ?? [], "--stop-command");
+  if (!isDeepStrictEqual(stored, stopCommand?.map(escapeDollars))) throw new StadionError("Usage", problem);
+  warn(problem);
 }
 
 /** The command line for the fleet's history, without the values of variables, which may be secrets. */

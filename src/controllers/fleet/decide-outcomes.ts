@@ -1,24 +1,8 @@
 /** Keeps the outcomes of a fleet's earlier revisions, and decides which old sets are kept from new players. */
-import { createHash } from "node:crypto";
 import type { FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { EarlierRevision, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { isJsonObject, stringifyJson } from "#api/meta/json.ts";
-import { MAX_REVISIONS } from "#rules/fleet/rollout.ts";
+import { digestOf, MAX_REVISIONS } from "#rules/fleet/rollout.ts";
 import { allocationWeight } from "#rules/gameserver/eligibility.ts";
-
-function withSortedKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withSortedKeys);
-  if (!isJsonObject(value)) return value;
-  const keys = Object.keys(value).toSorted();
-  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
-}
-
-/** Unlike `templateHash`, it is the same for a template that another tool has written. */
-const digestOf = (template: FleetSpec["template"]): string =>
-  createHash("sha256")
-    .update(stringifyJson(withSortedKeys(template)))
-    .digest("hex")
-    .slice(0, 10);
 
 export function earlierRevisionWith(
   { earlierRevisions }: RolloutStatus,

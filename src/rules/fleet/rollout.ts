@@ -246,3 +246,17 @@ export function rolloutState(fleet: Fleet): RolloutState {
  */
 export const templateHash = (template: FleetSpec["template"], salt = ""): string =>
   createHash("sha256").update(salt).update(stringifyJson(template)).digest("hex").slice(0, 10);
+
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  if (!isJsonObject(value)) return value;
+  const keys = Object.keys(value).toSorted();
+  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
+}
+
+/** Unlike `templateHash`, it is the same for a template that another tool has written. */
+export const digestOf = (template: FleetSpec["template"]): string =>
+  createHash("sha256")
+    .update(stringifyJson(withSortedKeys(template)))
+    .digest("hex")
+    .slice(0, 10);

@@ -22,16 +22,20 @@ const WRAPPED_STOP_TARGET =
 const WRAPPED_READY_ON_PORT =
   "launch.readyOnPort: both this field and the wrapper call Ready() and report health. The second Ready() can end a match, and a frozen game is not noticed. Remove the field";
 
-/** The value of one of the wrapper's own flags in a command line. Undefined without the wrapper, and for the game's flags. */
-export function wrapperFlag(words: readonly string[], flag: string): string | undefined {
+/** The values of one of the wrapper's own flags in a command line. Empty without the wrapper, and for the game's flags. */
+export function wrapperFlagValues(words: readonly string[], flag: string): string[] {
   const ready = words.findIndex((word) => readyFlagsOf({ command: [word] }).length > 0);
-  if (ready < 0) return undefined;
+  if (ready < 0) return [];
   const end = words.indexOf("--", ready);
   const own = words.slice(words.lastIndexOf("--", ready) + 1, end < 0 ? undefined : end);
-  // The last one counts.
-  const at = own.findLastIndex((word) => word === flag || word.startsWith(`${flag}=`));
-  return own[at] === flag ? own[at + 1] : own[at]?.slice(flag.length + 1);
+  return own.flatMap((word, at) =>
+    word === flag ? (own[at + 1] ?? []) : word.startsWith(`${flag}=`) ? word.slice(flag.length + 1) : [],
+  );
 }
+
+/** For a flag of which the last one counts. */
+export const wrapperFlag = (words: readonly string[], flag: string): string | undefined =>
+  wrapperFlagValues(words, flag).at(-1);
 
 /** Warns about fields of the spec that do not suit a wrapper in this command. Each warning begins with its field's path. */
 export function wrapperWarnings(spec: GameServerSpec, game: Pick<Container, "command" | "args"> = {}): string[] {
