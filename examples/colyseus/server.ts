@@ -4,6 +4,7 @@ import { Server } from "@colyseus/core";
 import { RedisDriver } from "@colyseus/redis-driver";
 import { RedisPresence } from "@colyseus/redis-presence";
 import { WebSocketTransport } from "@colyseus/ws-transport";
+import { Redis } from "ioredis";
 // In your own project, import from "@stadion/sdk".
 import { AgonesSDK, type GameServer } from "../../sdks/node/src/index.ts";
 import { Nim } from "./nim.ts";
@@ -25,10 +26,13 @@ const host = status.address.includes(":") ? `[${status.address}]` : status.addre
 const http = createServer();
 http.maxRequestsPerSocket = 1;
 
+// Commands wait for Redis to return. A rejected one would end the process, with all its matches.
+const connectToRedis = (): Redis => new Redis(REDIS_URL, { maxRetriesPerRequest: null });
+
 const server = new Server({
   transport: new WebSocketTransport({ server: http }),
-  presence: new RedisPresence(REDIS_URL),
-  driver: new RedisDriver(REDIS_URL),
+  presence: new RedisPresence(connectToRedis()),
+  driver: new RedisDriver(connectToRedis()),
   publicAddress: `${host}:${status.portsList[0]?.port}`,
   greet: false,
 });

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster, ROOT } from "#tests/process-harness/cluster.ts";
 import {
@@ -63,10 +64,14 @@ describe.runIf(onPath("redis-server"))("on a local cluster", () => {
     return `http://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
   }
 
-  beforeAll(async () => {
-    redisPort = await freePort();
+  async function startRedis(): Promise<void> {
     const flags = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
     await resources.use(new Program("redis-server", flags)).prints(/Ready to accept/);
+  }
+
+  beforeAll(async () => {
+    redisPort = await freePort();
+    await startRedis();
     resources.defer(async () => {
       // A match that a failed test has left would delay the stop by its whole length.
       for (const { pid } of (await cluster.containers()).values()) process.kill(pid!, "SIGKILL");
@@ -120,6 +125,18 @@ describe.runIf(onPath("redis-server"))("on a local cluster", () => {
       within: 90_000,
     });
     for (const match of matches) expect(await match.finish()).toBe(FINISHED);
+  });
+
+  test("matches survive an outage of Redis", { tags: "full", timeout: 180_000 }, async () => {
+    const names = await ready(2);
+    const [ending, kept] = [await startMatchOnEach(url, names), await startMatchOnEach(url, names)];
+    await run("redis-cli", ["-p", String(redisPort), "shutdown"]);
+    for (const match of ending) expect(await match.finish()).toBe(FINISHED);
+    // By default, the Redis client gives up after ten seconds.
+    await sleep(15_000);
+    await startRedis();
+    for (const match of kept) expect(await match.finish()).toBe(FINISHED);
+    expect((await ready(2)).toSorted()).toEqual(names.toSorted());
   });
 
   test("a crash ends only the matches of that process", { tags: "full" }, async () => {

@@ -10,7 +10,14 @@ import { executableFiles } from "../../../tools/images/images.ts";
 import { retry, run } from "./commands.ts";
 
 const [SERVER, CLIENT, XVFB] = ["/usr/games/openarena-server", "/usr/games/openarena", "/usr/bin/Xvfb"];
-const PROGRAMS = ["/usr/lib/ioquake3/ioq3ded", "/usr/bin/quakestat", "/usr/bin/jq", "/bin/sh", "/bin/sleep"];
+const PROGRAMS = [
+  "/usr/lib/ioquake3/ioq3ded",
+  "/usr/bin/quakestat",
+  "/usr/bin/jq",
+  "/usr/bin/tr",
+  "/bin/sh",
+  "/bin/sleep",
+];
 /** Enough for two maps. */
 const DATA = ["pak0.pk3", "pak1-maps.pk3", "qagamex86_64.so"].map((file) => `/usr/lib/openarena-server/baseoa/${file}`);
 const GUIDE = join(import.meta.dirname, "../../../docs/guides/games-without-an-sdk.md");
