@@ -99,14 +99,14 @@ test("a closing lobby waits until its closed list is stored", async () => {
   await untilReady(cluster, "lobby", 4);
 });
 
-test("why names UpdateList when a roster frees a held seat", async () => {
-  const lists = { players: { addValues: ["ana"], holdSeconds: 120 } };
+test("why names UpdateList when a seat in a roster expires", async () => {
+  const lists = { players: { addValues: ["ana"], holdSeconds: 15 } };
   const { gameServerName } = await apiAllocator(cluster)("lobby", { lists });
-  const sendRoster = `fetch("http://localhost:9358/v1beta1/lists/players", { method: "PATCH", body: '{"values": []}' })`;
+  const sendRoster = `fetch("http://localhost:9358/v1beta1/lists/players", { method: "PATCH", body: '{"values": ["ana"]}' })`;
+  await cluster.kubectl("exec", gameServerName, "--container=game", "--", "node", "--eval", sendRoster);
   await retry(async () => {
-    await cluster.kubectl("exec", gameServerName, "--container=game", "--", "node", "--eval", sendRoster);
     const why = await startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} why ${gameServerName}`).ended;
-    expect(why.out).toContain("UpdateList freed a held seat");
+    expect(why.out).toContain("UpdateList does not confirm seats");
   });
   await untilReady(cluster, "lobby", 4);
 });
