@@ -29,6 +29,17 @@ export function encode(message: HostRequest | HostResponse): string {
   return JSON.stringify(message, (_key, value) => (typeof value === "bigint" ? { $bigint: String(value) } : value));
 }
 
+/** Sends an error in place of a response that exceeds V8's longest string, here or when `send` quotes it. */
+export function respond(response: HostResponse, send: (encoded: string) => void): void {
+  try {
+    send(encode(response));
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    const message = "the result exceeds the limit of about 500 MB: use a selector, or get the objects by name";
+    send(encode({ id: response.id, error: { code: "Refused", message } }));
+  }
+}
+
 export function decode<T extends HostRequest | HostResponse>(text: string): T {
   return JSON.parse(text, (_key, value) => {
     const digits = (value as { $bigint?: unknown } | null)?.$bigint;
