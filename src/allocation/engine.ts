@@ -9,7 +9,7 @@ import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { isReturning, type Join } from "#rules/allocation/join-match.ts";
+import { type Join, passesDrain } from "#rules/allocation/join-match.ts";
 import { worldRequest } from "#rules/allocation/join-world.ts";
 import { withoutParameters } from "#rules/allocation/parameters.ts";
 import { acceptedBy } from "#rules/allocation/precedence.ts";
@@ -189,7 +189,7 @@ export class AllocationEngine {
   /** Holds seats in one match. The refusal's `info` is from `refusalOfHost`, and may be as old as the cache. */
   readonly join: JoinServer = async (join, call) => {
     const { cache, dispatcher } = this.#context;
-    const { gates, nodeCounts } = this.#options;
+    const { gates, nodeCounts, clock } = this.#options;
     if (!gates.CountsAndLists)
       return refused(statusFailure("BadRequest", "joining a match needs the feature gate CountsAndLists"));
     // A server that the cache lacks may have been deleted since it was read, and would then stay in it.
@@ -198,7 +198,7 @@ export class AllocationEngine {
     // It shares the admission of its fleet's other requests.
     const fleets = fleetsOf(namespace, { selectors: [{ matchLabels: { [FLEET_LABEL]: fleetOf(join.server) } }] });
     const eligibilityOf = (server: GameServer): Eligibility => {
-      if (!isReturning(join, server)) return cache.eligibilityOf(server);
+      if (!passesDrain(join, server, clock.now())) return cache.eligibilityOf(server);
       const node = nodeCounts.availabilityDespiteMaintenance(server.status?.nodeName ?? "");
       // A join takes no account of its set's weight, because it accepts every last resort.
       return eligibilityDespiteRetirement(server, node, undefined);

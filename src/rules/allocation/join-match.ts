@@ -3,6 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { shown } from "#api/meta/quote.ts";
+import { drainWarning } from "../gameserver/drain.ts";
 import { REACHABLE } from "../gameserver/eligibility.ts";
 import { namesOf } from "../match/decide-match.ts";
 import { isWhollyReplaced, markOf } from "../match/marks.ts";
@@ -35,10 +36,13 @@ export const seatsOf = ({ players, list, holdSeconds }: Party): Pick<GameServerA
   lists: { [list]: { addValues: players, holdSeconds } },
 });
 
-/** True if the server lists every player of the party. A drain does not refuse such a party, because it waits for their match. */
-export function isReturning({ players, list }: Party, { status }: GameServer): boolean {
-  const listed = new Set(own(status?.lists, list)?.values);
-  return players.every((player) => listed.has(player));
+/**
+ * True if the server lists every player of the party, and its drain's deadline has not passed. A drain waits for their match until
+ * then. Afterwards the game sends its players away, and may still list them.
+ */
+export function passesDrain({ players, list }: Party, server: GameServer, now: number): boolean {
+  const listed = new Set(own(server.status?.lists, list)?.values);
+  return players.every((player) => listed.has(player)) && now < (drainWarning(server)?.deadline ?? Infinity);
 }
 
 /** The server is gone, or does not show the match. */

@@ -90,6 +90,18 @@ describe.each<[string, (rig: Rig, ...others: Taint[]) => Promise<unknown>]>([
     await expect(rig.allocate({ exclusiveKey: WORLD.world, ...SEATS })).rejects.toThrow("WORLD_UNAVAILABLE");
   });
 
+  test("listed players are refused from the deadline on, and nothing is held for them", async () => {
+    const rig = await playing();
+    const deadline = rig.clock.now() + 20_000;
+    await rig.update((server) => withDrainWarning(server, "node", { reason: "NodeTerminating", deadline }));
+    await drain(rig);
+    expect(await rig.both("ana")).toEqual(ADMITTED);
+    await rig.clock.advance(20_000);
+    const before = await rig.world.get("a");
+    expect(await rig.both("ana")).toEqual(REFUSED);
+    expect(await rig.world.get("a")).toEqual(before);
+  });
+
   test("an unreachable node still refuses", async () => {
     const rig = await playing();
     await drain(rig, UNREACHABLE);
