@@ -12,8 +12,11 @@ export interface AgentPort {
   endedPods(): Promise<readonly AgentEndedPod[]>;
   /** The matches whose logs are kept, running or ended. */
   matches(): Promise<readonly LoggedMatch[]>;
-  /** `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period. */
-  stop(keep: "servers" | "none", options?: { readonly now?: boolean }): Promise<void>;
+  /**
+   * `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period.
+   * With `upgrade`, it rejects with `Conflict` if a game has just begun a match. Agents of 0.11.0 and earlier stop regardless.
+   */
+  stop(keep: "servers" | "none", options?: { readonly now?: boolean; readonly upgrade?: boolean }): Promise<void>;
 }
 
 export interface AgentIdentity {

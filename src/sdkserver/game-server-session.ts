@@ -10,6 +10,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { streamStateOf } from "#rules/gameserver/sdk-streams.ts";
 import { LAST_RUN_ANNOTATION, LOADED_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { UPDATE_LIST_WITH_SEATS } from "#rules/match/seats.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
@@ -54,6 +55,8 @@ const SEATS_KEPT =
 /** The forwarder repeats a call that fails with this text. */
 const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 
+const isTaken = (state: string | undefined): boolean => state === "Allocated" || state === "Reserved";
+
 export class GameServerSession {
   readonly #options: SessionOptions;
   readonly #newest = new NewestGameServer();
@@ -72,6 +75,7 @@ export class GameServerSession {
   readonly #countsEvents: TokenBucket;
   #unhealthy: boolean;
   #stopping = false;
+  #refusesTaking = false;
   #hasAsked = false;
   #unsubscribe = (): void => {};
   #hasPinged = false;
@@ -200,7 +204,8 @@ export class GameServerSession {
     if (endless) return call();
     const state = this.#newest.current?.status?.state;
     const next = this.#changes.waitingState?.state ?? state;
-    const isProtected = (state === "Allocated" || state === "Reserved") && next === state;
+    const isProtected = isTaken(state) && next === state;
+    if (this.#refusesTaking && !isProtected) throw stopped();
     // A launched game that claims its server knows that it has a match.
     if (state === "Allocated") this.#initial.end();
     const durable = call();
@@ -213,6 +218,18 @@ export class GameServerSession {
     }
     if (this.#removal.hasHappened)
       throw new RpcError("FailedPrecondition", "the game server was removed while idle, and is shutting down");
+  }
+
+  /** True if the game has taken its server in a way that an upgrade may not have seen: after its mark, or without a write yet. */
+  get isTakenDuringUpgrade(): boolean {
+    const server = this.#newest.current;
+    if (isTaken(this.#changes.waitingState?.state)) return true;
+    return server !== undefined && isTaken(server.status?.state) && streamStateOf(server) === "Closing";
+  }
+
+  /** Makes `take` reject as it does after `stop`, which must follow. */
+  refuseTaking(): void {
+    this.#refusesTaking = true;
   }
 
   async setLabel(key: string, value: string): Promise<void> {

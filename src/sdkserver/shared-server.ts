@@ -83,6 +83,11 @@ export function createSdkServers(options: SdkServersOptions): {
   start(context: SdkServerContext): Promise<SdkServer>;
   /** Preloads the modules for the first `start`, which takes 50 ms or more. Call it while the agent is idle. */
   load(): Promise<void>;
+  /**
+   * Prepares to stop for an upgrade, so that no game with a stream can call `Allocate()` or `Reserve()` any more. Returns false, and
+   * changes nothing, if one has just done so.
+   */
+  tryClose(): boolean;
 } {
   const {
     host = "127.0.0.1",
@@ -93,6 +98,7 @@ export function createSdkServers(options: SdkServersOptions): {
     log,
   } = options;
   let listeners: Promise<SdkListeners> | undefined;
+  const served = new Map<GameRuns, GameStreams>();
   const loadListeners = async (): Promise<SdkListeners> => {
     const { SdkListeners } = await import("./listeners.ts");
     return new SdkListeners({ host, portRange, clock, random });
@@ -102,6 +108,12 @@ export function createSdkServers(options: SdkServersOptions): {
     load: async () => {
       listeners ??= loadListeners();
       await listeners;
+    },
+    tryClose: () => {
+      const sessions = [...served].filter(([, { held }]) => held.length > 0).map(([{ session }]) => session);
+      if (sessions.some((session) => session.isTakenDuringUpgrade)) return false;
+      for (const session of sessions) session.refuseTaking();
+      return true;
     },
     start: async (context) => {
       const { namespace, name, intervalMs, gates, logLevel } = settingsOf(context.environment, context.args);
@@ -180,7 +192,13 @@ export function createSdkServers(options: SdkServersOptions): {
       runs.session.start();
       streams.awaitReconnect();
       ownLog.debug(ports, "SDK server started");
-      return serverOf(runs, streams, () => pair);
+      served.set(runs, streams);
+      return serverOf(
+        runs,
+        streams,
+        () => pair,
+        () => served.delete(runs),
+      );
     },
   };
 }
@@ -202,12 +220,13 @@ async function openListeners(
   }
 }
 
-function serverOf(runs: GameRuns, streams: GameStreams, pair: () => ListenerPair): SdkServer {
+function serverOf(runs: GameRuns, streams: GameStreams, pair: () => ListenerPair, onStop: () => void): SdkServer {
   return {
     environment: { [GRPC_PORT_ENV]: String(pair().grpcPort), [HTTP_PORT_ENV]: String(pair().httpPort) },
     probe: async (_port, path) => handleProbe(runs, path),
     reportRun: (report, signal) => runs.report(report, signal),
     stop: async () => {
+      onStop();
       streams.stop();
       await runs.stop(STOP_BUDGET_MS);
       await pair().close();

@@ -25,9 +25,9 @@ export interface AgentClient {
   logs(query: PodLogQuery, signal?: AbortSignal): Promise<AsyncIterable<LogPiece>>;
   /**
    * Resolves when the request is accepted. The agent then stops its game servers (`none`) or leaves them running, and exits.
-   * With `now`, they are killed without a grace period.
+   * With `now`, they are killed without a grace period. With `upgrade`, it rejects with `Conflict` if a game has just begun a match.
    */
-  stop(keep: Keep, options?: { readonly now?: boolean }): Promise<void>;
+  stop(keep: Keep, options?: { readonly now?: boolean; readonly upgrade?: boolean }): Promise<void>;
 }
 
 /** The agent is listening but does not respond: it is suspended or hung. */
@@ -90,8 +90,8 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
       });
       return readFrames(response);
     },
-    stop: async (keep, { now = false } = {}) => {
-      await textOf(await call("POST", `/stop?keep=${keep}&now=${now}`));
+    stop: async (keep, { now = false, upgrade = false } = {}) => {
+      await textOf(await call("POST", `/stop?keep=${keep}&now=${now}&upgrade=${upgrade}`));
     },
   };
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { isConflict } from "#api/meta/status.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { createAgentClient } from "./agent-client.ts";
 import { type AgentIdentity, createAgentServer } from "./agent-server.ts";
@@ -20,6 +21,7 @@ test("recreates a deleted socket with mode 0600", async () => {
     endedPods: async () => [],
     openLog: () => Promise.reject(new Error("no log")),
     stop: () => {},
+    tryClose: () => false,
     clock,
   });
   const stop = new AbortController();
@@ -32,6 +34,8 @@ test("recreates a deleted socket with mode 0600", async () => {
   await server.ready?.();
   const client = createAgentClient(socketPath);
   expect(await client.identity()).toEqual(identity);
+  await expect(client.stop("servers", { upgrade: true })).rejects.toSatisfy(isConflict);
+  await client.stop("servers");
   rmSync(socketPath);
   expect(await client.identity()).toBeUndefined();
   await clock.advance(1_000);

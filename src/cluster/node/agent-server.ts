@@ -75,6 +75,7 @@ export interface AgentServerOptions {
   readonly endedPods: () => Promise<readonly EndedPod[]>;
   readonly matches: () => Promise<readonly LoggedMatch[]>;
   readonly openLog: (query: PodLogQuery, signal: AbortSignal) => Promise<AsyncIterable<LogPiece>>;
+  readonly tryClose?: (() => boolean) | undefined;
   readonly stop: (keep: Keep, now: boolean) => void;
   readonly clock: Clock;
 }
@@ -147,6 +148,8 @@ async function handle(request: IncomingMessage, response: ServerResponse, option
       case "POST /stop": {
         const keep = keepOf(url.searchParams.get("keep") ?? "servers");
         const now = keep === "none" && url.searchParams.get("now") === "true";
+        if (url.searchParams.get("upgrade") === "true" && options.tryClose?.() === false)
+          throw statusError("Conflict", "a game has just begun a match");
         reply(response, 202, { keep });
         return void response.once("close", () => options.stop(keep, now));
       }

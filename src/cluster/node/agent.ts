@@ -73,6 +73,8 @@ export interface NodeAgentOptions {
   readonly prepared?: () => Promise<unknown>;
   /** Called when a stop request arrives on the socket. Must abort the signal passed to `run`. */
   readonly onStop: () => void;
+  /** Called before a stop for an upgrade. Returning false refuses that stop. */
+  readonly tryClose?: () => boolean;
   /** What happens to pods if the signal aborts without a stop request. Default `servers`: they keep running. */
   readonly keep?: Keep;
   /** The size at which a container's log is rotated. Default 10 MiB. */
@@ -173,6 +175,7 @@ class ProcessNodeAgent implements NodeAgent {
         ...(this.#isStoppingPods && { stopping: true }),
       }),
       openLog: (query, gone) => (query.matchUid ? openMatchLog : openPodLog)(query, logSources, gone),
+      tryClose: this.#options.tryClose,
       stop: (keep, now) => {
         if (!this.#isStoppingPods) this.#keep = keep;
         if (now) workers.endGracePeriods();

@@ -123,6 +123,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     watchMatches: matchFacts(gameServers, clock),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
+    tryClose: sdkServers.tryClose,
   });
 
   try {

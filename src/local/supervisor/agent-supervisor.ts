@@ -1,3 +1,4 @@
+import { isConflict } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { isRunning, sendSignal } from "#runtime/processes.ts";
@@ -111,7 +112,7 @@ export class AgentSupervisor {
   /** Stops the agent and its game servers. */
   async stop(): Promise<void> {
     this.detach();
-    await this.#requestExit("none");
+    await this.#requestExit();
     await this.stopChild();
   }
 
@@ -128,15 +129,13 @@ export class AgentSupervisor {
       onEvent({ type: "agent-adopted", pid });
       await handover.cancel(serving).catch(this.#warn);
     } else {
-      if (!(await handover.hasStreams().catch(() => true))) return this.#replace(pid, changed);
+      if (!(await handover.hasStreams().catch(() => true)) && (await this.#replace(pid, changed))) return;
       await serving;
       if (signal.aborted) return;
       await handover.postpone(running, changed).catch(this.#warn);
-      if (await handover.tryClose().catch(this.#warn)) {
-        await this.#replace(pid, changed);
-        // The control plane has had its first report from the previous agent, so it does not wait for this one.
+      // The control plane has had its first report from the previous agent, so it does not wait for this one.
+      if ((await handover.tryClose().catch(this.#warn)) && (await this.#replace(pid, changed)))
         return this.#untilReady();
-      }
       onEvent({ type: "agent-kept", pid, changed });
     }
     this.#adoptedPid = pid;
@@ -153,15 +152,19 @@ export class AgentSupervisor {
         return this.#startChild();
       }
       // An attempt fails while the control plane restarts.
-      if (changed && (await identity())?.ready && (await handover.tryClose().catch(() => false)))
-        return this.#replace(pid, changed).catch(this.#warn);
+      const mayGo = changed && (await identity())?.ready && (await handover.tryClose().catch(() => false));
+      if (mayGo && (await this.#replace(pid, changed).catch(this.#warn)) !== false) return;
     }
   }
 
-  async #replace(pid: number, changed: AgentChange): Promise<void> {
-    this.#options.onEvent({ type: "agent-replaced", pid, changed });
-    await this.#requestExit("servers");
+  /** Resolves with false if the agent stays. Only it knows of a game's own `Allocate()` since the handover's last look. */
+  async #replace(pid: number, changed: AgentChange): Promise<boolean> {
+    const { agent, onEvent } = this.#options;
+    if (await agent.stop("servers", { upgrade: true }).then(() => false, isConflict)) return false;
+    onEvent({ type: "agent-replaced", pid, changed });
+    await this.#untilExited(pid);
     await this.#startChild();
+    return true;
   }
 
   async #startChild(): Promise<void> {
@@ -202,16 +205,21 @@ export class AgentSupervisor {
     sendSignal(pid, "SIGKILL");
   }
 
-  async #requestExit(keep: "servers" | "none"): Promise<void> {
+  async #requestExit(): Promise<void> {
     const { agent, onEvent } = this.#options;
     const running = await agent.identity().catch((error: unknown) => {
       if (!isSilent(error)) throw error;
       onEvent({ type: "agent-not-stopped" });
     });
     if (!running) return;
-    await agent.stop(keep).catch(() => {});
+    await agent.stop("none").catch(() => {});
+    await this.#untilExited(running.pid);
+  }
+
+  async #untilExited(pid: number): Promise<void> {
+    const { agent } = this.#options;
     const isStopping = async () => (await agent.identity().catch(() => undefined))?.stopping;
-    const hasExited = () => !isRunning(running.pid);
+    const hasExited = () => !isRunning(pid);
     // The agent enforces the grace periods, so only one that has stopped working is given up on.
     do await this.#waitUntil(hasExited, STOP_TIMEOUT_MS);
     while (!hasExited() && (await isStopping()));

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { statusError } from "#api/meta/status.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import type { AgentIdentity } from "../agent.ts";
 import type { ClusterEvent } from "../events.ts";
@@ -16,7 +17,7 @@ let home: string;
 let clock: FakeClock;
 let reported: (ClusterEvent | string)[];
 let ports: number[];
-let agent: { identity: AgentIdentity | undefined; silent?: boolean };
+let agent: { identity: AgentIdentity | undefined; silent?: boolean; hasNewMatch?: boolean };
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), "stadion-supervisor-"));
   events = join(home, "events");
@@ -96,7 +97,8 @@ function supervise(controlPlane: string, options: Partial<SupervisorOptions> = {
       containers: async () => [],
       matches: async () => [],
       endedPods: async () => [],
-      stop: async (keep) => {
+      stop: async (keep, { upgrade } = {}) => {
+        if (upgrade && agent.hasNewMatch) throw statusError("Conflict", "a game has just begun a match");
         record(`agent told to stop, keeping ${keep}`);
         agent.identity = undefined;
       },
@@ -270,6 +272,22 @@ test.each([
   expect(reported[0]).toEqual({ type: "agent-replaced", pid: GONE, changed });
   await expect.poll(() => eventNames()).toContain("node-agent starts");
   expect(eventNames()).toContain("agent told to stop, keeping servers");
+  agent.identity = AGENT;
+  await supervisor.stop(false, noSecondInterrupt);
+});
+
+test("keeps an outdated agent for as long as it refuses to stop", async () => {
+  agent = { identity: { ...AGENT, version: "0" }, hasNewMatch: true };
+  const nothing = async () => {};
+  const [hasStreams, tryClose] = [async () => true, async () => true];
+  const handover = { hasStreams, tryClose, postpone: nothing, finish: nothing, cancel: nothing };
+  const supervisor = supervise(SEND_READY, { handover });
+  await supervisor.start(never());
+  await clock.advance(5000);
+  expect(reported).toEqual([{ type: "agent-kept", pid: GONE, changed: "version" }]);
+  agent.hasNewMatch = false;
+  await clock.advance(5000);
+  await expect.poll(() => eventNames()).toContain("node-agent starts");
   agent.identity = AGENT;
   await supervisor.stop(false, noSecondInterrupt);
 });

@@ -69,7 +69,7 @@ export async function serve(
     const response = await fetch(`${url}${path}`, { method, ...(method !== "GET" && { body }) });
     return { status: response.status, text: await response.text() };
   };
-  return { api, server, saves, url, post, recorder, state: () => api.stored?.status?.state };
+  return { api, servers, server, saves, url, post, recorder, state: () => api.stored?.status?.state };
 }
 
 export async function connect(server: SdkServer) {
