@@ -20,7 +20,7 @@ export function endOfLog(file: string): LogPosition {
 /** The present offset of `start`, negative in the rotated file. After several rotations it can be too late, but never too early. */
 export function offsetOf(file: string, start: LogPosition): number {
   const end = endOfLog(file);
-  // A game truncates its log by opening /dev/stdout.
+  // A game that writes to its log directly truncates it by opening /dev/stdout.
   if (end.rotation === start.rotation) return start.offset > end.offset ? 0 : start.offset;
   return Math.min(0, start.offset - sizeOf(olderPartOf(file)));
 }

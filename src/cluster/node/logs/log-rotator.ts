@@ -1,5 +1,5 @@
 /**
- * Rotates the logs of running containers and samples their sizes. Processes write to their log files directly, so the
+ * Rotates the logs of running containers and samples their sizes. Output reaches the files without the agent, so the
  * samples are the only source of timestamps, accurate to `LOOK_MS`.
  */
 import { stat } from "node:fs/promises";

@@ -7,6 +7,7 @@ import type { LoggedMatch, MatchEnd } from "#api/core/logged-match.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { blockUntilOutputIsLogged } from "../process/output-reader.ts";
 import { logFileOf } from "../process/process-host.ts";
 import type { PodRecord, StateFolder } from "../state/state-folder.ts";
 import { type EndedLogs, LIMITS, OMISSION, withOmission } from "./ended-logs.ts";
@@ -137,6 +138,7 @@ export class MatchLogs {
     this.#open.delete(section.podUid);
     try {
       const file = this.fileOf(section);
+      blockUntilOutputIsLogged(this.#options.folder.runFile(section.podUid, container, run));
       section.end = endOfLog(file);
       this.#save(section);
       const read = readBetween(file, match.sharesOutput ? section.end : start, section.end, LIMITS.maxPodBytes);

@@ -27,16 +27,16 @@ const HOLD_TRAP = "trap stadion_hold=yes ALRM";
 /**
  * The keeper traps signals instead of ignoring them, so that the child gets the default handlers. The subshell keeps the
  * keeper's own messages, such as "Terminated", out of the log. When a held command exits, the keeper suspends itself until
- * the agent has stopped the rest. If the exit file cannot be written, the keeper exits with the child's code.
+ * the agent has stopped the rest. The exit file is overwritten in place, which needs no new space. If that fails, the keeper exits with the child's code.
  */
 export const KEEPER = `trap : HUP INT QUIT TERM USR1 USR2
 stadion_hold=
 ${HOLD_TRAP}
 exec 3>&2 2>/dev/null
-(exec "$@" 2>&3 3>&-)
+(exec "$@" >&3 2>&3 3>&-)
 s=$?
 [ "$stadion_hold" ] && { echo '{"exitCode":'$s'}' >>"${notesFileOf(`$${RUN_VARIABLE}`)}"; kill -STOP $$; }
-echo $s >"$${RUN_VARIABLE}.exit" && kill -KILL 0
+echo $s 1<>"$${RUN_VARIABLE}.exit" && kill -KILL 0
 exit $s`;
 
 /** After this time, the command is assumed to have started. */

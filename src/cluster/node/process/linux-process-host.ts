@@ -4,6 +4,8 @@
  *     agent ── spawn, own session and group ──▶ /bin/sh (the keeper) ──▶ the container's command
  *                                                 └ on exit: writes RUN.exit, kills the rest of the group
  *
+ * The command's output reaches the log through `output-reader.ts`.
+ *
  * The keeper is a shim of about 120 KB that records the exit code even if no agent is running. Every process of a run has the run
  * file in its `STADION_RUN` variable. Recovery uses that, never a stored pid.
  */
@@ -23,6 +25,7 @@ import {
 import { sendSignal } from "#runtime/processes.ts";
 import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
+import { untilOutputIsLogged } from "./output-reader.ts";
 import {
   type ExecRequest,
   type ExecResult,
@@ -34,7 +37,6 @@ import {
   type ProcessEnd,
   type ProcessHost,
   type SpawnRequest,
-  stdinFileOf,
 } from "./process-host.ts";
 import { ProcessStarter } from "./process-starter.ts";
 import { hasLog, readEnd } from "./run-files.ts";
@@ -98,7 +100,8 @@ class LinuxProcessHost implements ProcessHost {
     this.#straySweepMs = straySweepMs;
   }
 
-  async spawn({ runFile, command, environment, workingDirectory, user, stdin }: SpawnRequest): Promise<HostProcess> {
+  async spawn(request: SpawnRequest): Promise<HostProcess> {
+    const { runFile, command, environment, workingDirectory, user } = request;
     const odd = Object.entries(environment).filter(([name]) => !plainName.test(name));
     const words = odd.length === 0 ? command : ["/usr/bin/env", ...odd.map(([k, v]) => `${k}=${v}`), ...command];
     const plain = Object.fromEntries(Object.entries(environment).filter(([name]) => plainName.test(name)));
@@ -108,8 +111,7 @@ class LinuxProcessHost implements ProcessHost {
         environment: { ...plain, [RUN_VARIABLE]: runFile },
         workingDirectory,
       },
-      logFileOf(runFile),
-      stdin ? stdinFileOf(runFile) : undefined,
+      request,
     );
     const ended = exited.then(async (exitCode) => {
       const waited = { exitCode, finishedAt: this.#clock.now() };
@@ -199,6 +201,7 @@ class LinuxProcessHost implements ProcessHost {
     const end = await this.endOf(runFile);
     if (end) this.#sweepLater(runFile);
     else await this.killStrays(runFile);
+    await untilOutputIsLogged(runFile, this.#clock);
     return end;
   }
 

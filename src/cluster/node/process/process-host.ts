@@ -2,7 +2,7 @@
  * The node agent's interface to the operating system: process groups that outlive the agent and are adopted by the next one.
  *
  * A *run* is one start of one container. It is named by its run file: a unique absolute path without extension. The host writes
- * `RUN.log` (standard output and error) and, after the exit, `RUN.exit`.
+ * `RUN.log` (standard output and error) and, at the exit, `RUN.exit`.
  */
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";

@@ -1,9 +1,10 @@
 /** The files that a run leaves in the state folder. */
 import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { Sighting } from "#runtime/games/watch-game.ts";
+import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import { exitFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
 
 /** The content of `RUN.keeper`, which only the portable host uses. */
@@ -22,6 +23,8 @@ export interface KeeperRecord {
 
 /** One line of `RUN.notes`, through which an agent, its successor and the keeper work together. */
 export interface RunNote {
+  /** The process that copies the run's output to its log. */
+  readonly reader?: ProcessIdentity;
   readonly watch?: Sighting & { readonly port: number; readonly graceMs: number };
   readonly stop?: StopRequest;
   /** A process that has had its request to stop. */
@@ -76,7 +79,11 @@ export function readNotes(runFile: string): RunNote[] {
   }
 }
 
-/** `undefined` if the exit file is missing or corrupt. */
+/** Takes the space for the exit code now, so that the keeper can write it on a full disk. The run can start without it. */
+export const reserveExitFile = (runFile: string): Promise<void> =>
+  writeFile(exitFileOf(runFile), "\n", { mode: 0o600 }).catch(() => {});
+
+/** `undefined` if the exit file is missing, blank or corrupt. */
 export async function readEnd(runFile: string): Promise<ProcessEnd | undefined> {
   try {
     const file = exitFileOf(runFile);

@@ -21,7 +21,7 @@ const shell = (script: string, ...args: string[]): string[] => ["/bin/sh", "-c",
 
 onLinux("a detached child", () => {
   const start = (command: string[], rest: Partial<Invocation> = {}) =>
-    spawnDetached({ command, environment: {}, workingDirectory, ...rest }, output);
+    spawnDetached({ command, environment: {}, workingDirectory, ...rest }, ["ignore", output, output]);
   const outputOf = async (command: string[], rest?: Partial<Invocation>): Promise<string> => {
     expect(await (await start(command, rest)).exited).toBe(0);
     return readFileSync(join(workingDirectory, "log"), "utf8");

@@ -18,6 +18,7 @@ export interface Invocation {
 }
 
 export interface Spawned {
+  readonly child: ChildProcess;
   /** Cannot be reused before the next turn of the event loop, even if the child has exited. */
   readonly pid: number;
   /** The exit code, or 128 + n for signal n. Never rejects, and does not keep the event loop alive. */
@@ -41,15 +42,10 @@ const maskedDescriptors = lazy((): Stdio => {
   return Array.from({ length: Math.max(...inherited) - 2 }, (_, at) => (inherited.has(at + 3) ? nullDevice : "ignore"));
 });
 
-/** Starts a child that writes both outputs to the descriptor `output`. Rejects with the system's error if nothing started. */
-export function spawnDetached(invocation: Invocation, output: number, input?: number): Promise<Spawned> {
-  return start(invocation, [input ?? "ignore", output, output]);
-}
-
 /** Runs a command until it exits. Aborting kills its process group. */
 export async function runToExit(invocation: Invocation, signal: AbortSignal, clock: Clock): Promise<ExecResult> {
   signal.throwIfAborted();
-  const { child, pid, exited } = await start(invocation, ["ignore", "pipe", "pipe"]);
+  const { child, pid, exited } = await spawnDetached(invocation, ["ignore", "pipe", "pipe"]);
   const closed = Promise.withResolvers<void>();
   child.once("close", () => closed.resolve());
   let output = "";
@@ -71,7 +67,8 @@ export async function runToExit(invocation: Invocation, signal: AbortSignal, clo
   return { exitCode, output };
 }
 
-async function start(invocation: Invocation, stdio: Stdio): Promise<Spawned & { readonly child: ChildProcess }> {
+/** `stdio` has the three standard streams. Rejects with the system's error if nothing started. */
+export async function spawnDetached(invocation: Invocation, stdio: Stdio): Promise<Spawned> {
   const { command, environment: env, workingDirectory: cwd } = invocation;
   const [file = "", ...args] = command;
   const child = spawn(file, args, {
