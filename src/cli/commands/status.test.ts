@@ -1,6 +1,7 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
@@ -10,6 +11,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS, NODES } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
+import { supervisorSocket } from "#local/connection.ts";
 import { retired } from "#rules/gameserver/drain.ts";
 import {
   autoscalerManifest,
@@ -127,6 +129,28 @@ test("reports game servers that outlived their cluster, with their processes", a
     /agent is still running \(process 42\) with 2 game servers \(processes 50, 51\)\.\nUnless they are already shutting down, the next start adopts them\. To stop them, run .* stop --end-servers/,
   );
 });
+
+test.skipIf(process.platform !== "linux").for([
+  ["its log", "64m", "control-plane.log"],
+  ["a full disk", "4k", "is full"],
+] as const)(
+  "names %s, and no way to end servers, while the control plane is down",
+  async ([, size, cause], { skip }) => {
+    const disk = mkdtempSync(join(tmpdir(), "stadion-disk-"));
+    onTestFinished(() => {
+      spawnSync("umount", ["-l", disk]);
+      rmSync(disk, { recursive: true });
+    });
+    if (spawnSync("mount", ["-t", "tmpfs", "-o", `size=${size}`, "tmpfs", disk]).status !== 0) skip("cannot mount");
+    await using supervisor = createServer((socket) => socket.destroy()).listen(supervisorSocket(disk));
+    await once(supervisor, "listening");
+    const agent = new FakeAgent();
+    agent.running = { pid: 42, version: "1", ready: true };
+    const { code, err } = await startCommand(["--data-dir", disk, "status"], agent).ended;
+    expect([code, err]).toEqual([3, expect.stringContaining(cause)]);
+    expect(err).not.toMatch(/--end-servers|no cluster is running/);
+  },
+);
 
 test.skipIf(!existsSync("/proc/self"))(
   "reports game servers whose node agent is gone or does not know them",

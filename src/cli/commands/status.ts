@@ -30,6 +30,7 @@ import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { autoscalerWarnings } from "../status/autoscaler-warnings.ts";
 import { type AvoidedServers, countAvoided, describeAvoided } from "../status/avoided-servers.ts";
+import { describeControlPlaneDown } from "../status/control-plane-down.ts";
 import { orphanedSetWarnings } from "../status/orphaned-sets.ts";
 import { describeUpgrade, type UpgradeStatus, upgradeStatus } from "../status/pending-upgrade.ts";
 import { describeAllocations, progressOf } from "../status/print-allocations.ts";
@@ -53,7 +54,10 @@ async function status(session: Session, output: OutputFormat): Promise<void> {
   } catch (error) {
     const isUnreachable =
       error instanceof TransportError || (error instanceof StadionError && error.code === "NotRunning");
-    if (isUnreachable && !session.kubernetes) await reportRemainingServers(session);
+    if (!isUnreachable || session.kubernetes) throw error;
+    const down = await describeControlPlaneDown(session.dataDir);
+    if (down) throw new StadionError("NotRunning", down, { cause: error });
+    await reportRemainingServers(session);
     throw error;
   }
 }
