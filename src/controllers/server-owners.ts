@@ -1,7 +1,7 @@
 /** Finds the Fleet or set whose annotations decide what happens to a server when its node is out of service. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { controllerOf, type KubeObject } from "#api/meta/object.ts";
+import { controllerOf, type KubeObject, type OwnerReference } from "#api/meta/object.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { BY_OWNER, type ControllerInformers } from "./informers.ts";
 
@@ -15,6 +15,19 @@ export function topOwnerOf(server: GameServer, { fleets, gameServerSets }: Owner
   if (!set || set.metadata.uid !== owner?.uid) return undefined;
   const fleetName = set.metadata.labels?.[FLEET_LABEL];
   return fleetName ? fleets.lister.get(`${namespace}/${fleetName}`) : set;
+}
+
+/** True if the server's set or Fleet has been deleted, and the garbage collector has yet to delete the server. */
+export function hasLostOwner(server: GameServer, { fleets, gameServerSets }: Owners): boolean {
+  const { namespace } = server.metadata;
+  const isGone = (found: KubeObject | undefined, { uid }: OwnerReference): boolean =>
+    found?.metadata.uid !== uid || !!found.metadata.deletionTimestamp;
+  const owner = controllerOf(server);
+  if (owner?.kind !== "GameServerSet") return false;
+  const set = gameServerSets.lister.get(`${namespace}/${owner.name}`);
+  if (!set || isGone(set, owner)) return true;
+  const fleet = controllerOf(set);
+  return fleet?.kind === "Fleet" && isGone(fleets.lister.get(`${namespace}/${fleet.name}`), fleet);
 }
 
 /** The servers of a Fleet or set. */

@@ -138,6 +138,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...portSetting,
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),
+      taints,
       keepsFiles: options.keepsFiles,
       maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now(), capacities)?.maxReplicas(),
       recorder: recorderFor("gameserverset-controller"),

@@ -12,10 +12,12 @@ import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { describeCause } from "#rules/fleet/start-messages.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 import { namespaceFlag, stadionAt } from "./hints.ts";
 import { Outage, type Printer } from "./outage.ts";
+import { PlayerWaitReport } from "./player-waits.ts";
 import { Silence, type SilenceAdvice } from "./silent-game.ts";
 
 /** Polling interval, in addition to watch events. */
@@ -79,6 +81,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
   const about = new Subjects(options);
   const [progress, failures] = [new Progress(options), new StartFailures(options, about)];
   const silence = new Silence(client, terminal, options.explainSilence);
+  const players = new PlayerWaitReport((line) => terminal.err(line));
   using changes = new FleetChanges(options);
   for (;;) {
     const changed = changes.next();
@@ -96,8 +99,10 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     about.see(items);
     const wanted = current.spec.replicas ?? 0;
     // A development server can have the fleet's label without belonging to the fleet.
-    const living = items.filter((server) => !server.metadata.deletionTimestamp && !isDevelopment(server));
+    const existing = items.filter((server) => !server.metadata.deletionTimestamp && !isDevelopment(server));
+    const living = withoutReplacedWaits(existing, current, target);
     const ready = living.filter((server) => isReady(server, target.isCurrent));
+    players.update(existing, clock.now());
     const pending = options.pendingOf?.(current) ?? pendingChange(target, living);
     const waited = clock.monotonic() - started;
     const done = ready.length >= wanted && surplusOf(ready, wanted) === 0 && !pending;
@@ -307,7 +312,19 @@ function isReady(server: GameServer, isCurrent: WaitOptions["isCurrent"]): boole
   return isBusy(server) || (server.status?.state === "Ready" && isCurrent?.(server) !== false);
 }
 
-const isBusy = ({ status }: GameServer): boolean => BUSY.has(status?.state);
+const isBusy = (server: GameServer): boolean => BUSY.has(server.status?.state) || waitsForPlayers(server);
+
+/** A server that waits for its players counts as in use only where Recreate keeps its place. */
+function withoutReplacedWaits(
+  servers: readonly GameServer[],
+  { spec }: Fleet,
+  { isCurrent }: FleetTarget,
+): readonly GameServer[] {
+  const others = servers.filter((server) => !waitsForPlayers(server));
+  const vacant = spec.strategy?.type === "Recreate" ? Math.max(0, (spec.replicas ?? 0) - others.length) : 0;
+  const outdated = servers.filter((server) => waitsForPlayers(server) && isCurrent?.(server) === false);
+  return [...others, ...outdated.slice(0, vacant)];
+}
 
 /** The number of servers that the fleet has yet to remove, excluding those in use. */
 function surplusOf(ready: readonly GameServer[], wanted: number): number {

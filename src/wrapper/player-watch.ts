@@ -5,7 +5,7 @@
  * Whatever is unknown starts the count again.
  */
 import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX } from "#api/agones/constants.ts";
-import { CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
+import { CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { PLAYERS_COUNTER, type WrapperOptions } from "./options.ts";
 import { ANSWERS_AGAIN_LINE, emptyLine, noAnswerLine, silentLine } from "./player-log.ts";
@@ -161,7 +161,7 @@ export class PlayerWatch {
     return false;
   }
 
-  /** Writes only what has changed, and what the template or the allocation has asked for. The next round repeats a failed call. */
+  /** Writes only what has changed. The next round repeats a failed call. */
   async #publish(answer: number | NoAnswer, server: ServerView | undefined): Promise<void> {
     const { sdk, signal } = this.#options;
     this.#hadPlayer ||= typeof answer === "number" && answer > 0;
@@ -169,8 +169,12 @@ export class PlayerWatch {
     this.#hadPlayer &&= isInMatch(server);
     const { [CLAIM_WINDOW_ANNOTATION]: claim, [CLAIMED_ANNOTATION]: claimed } = server.object_meta?.annotations ?? {};
     if (this.#hadPlayer && claim && claimed === undefined) await sdk.setAnnotation("claimed", "true", signal);
+    if (typeof answer !== "number") return;
+    // Nothing else tells a release or a drain that a server without a match has players.
+    if (!isInMatch(server) && `${answer}` !== (server.object_meta?.annotations?.[WRAPPER_PLAYERS_ANNOTATION] ?? "0"))
+      await sdk.setAnnotation(WRAPPER_PLAYERS_ANNOTATION.slice(SDK_PREFIX.length), `${answer}`, signal);
     const counter = server.status?.counters?.[PLAYERS_COUNTER];
-    if (!counter || typeof answer !== "number") return;
+    if (!counter) return;
     const count = Math.min(answer, Number(counter.capacity ?? 0));
     if (count !== Number(counter.count ?? 0)) await sdk.setCount(PLAYERS_COUNTER, count, signal);
   }

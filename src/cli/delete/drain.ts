@@ -14,6 +14,7 @@ import { autoscalersOf } from "#operations/autoscalers.ts";
 import { type Affected, affectedBy } from "#operations/delete.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
+import { PlayerWaitReport } from "#operations/player-waits.ts";
 import { isResource, type ObjectAddress } from "#operations/resources.ts";
 import { drainPatch, isBeingDrained } from "#rules/fleet/draining.ts";
 import { isRetired, retired } from "#rules/gameserver/drain.ts";
@@ -42,6 +43,7 @@ export async function drainObjects(context: Context, objects: readonly ObjectAdd
   const { terminal, clock, signal } = context;
   const drain = new Drain(context, objects);
   const outage = new Outage(context);
+  const players = new PlayerWaitReport((line) => terminal.err(line));
   const endsAt = timeoutMs ? clock.monotonic() + timeoutMs : Number.POSITIVE_INFINITY;
   for (let printed = "", hasAwaitedExits = false; ; ) {
     signal.throwIfAborted();
@@ -65,6 +67,7 @@ export async function drainObjects(context: Context, objects: readonly ObjectAdd
     const inUse = describeInUse(remaining.servers);
     const line = inUse ? `Waiting for ${inUse} to finish …` : "Waiting for idle game servers to stop …";
     if (line !== printed) terminal.err(line);
+    players.update(remaining.servers, clock.now());
     printed = line;
     const left = endsAt - clock.monotonic();
     if (left <= 0) throw new StadionError("TimedOut", `the drain did not finish in ${formatDuration(timeoutMs)}`);

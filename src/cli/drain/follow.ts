@@ -1,4 +1,5 @@
-/** Waits until no match runs on a node and none can be allocated there, and then for the games that are stopping. */
+/** Waits until a node has no match and no counted players, and none can be allocated there, and then for the games that are stopping. */
+
 import { FLEET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
@@ -9,12 +10,15 @@ import { isRejected, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
+import { secondsLeft } from "#operations/player-waits.ts";
 import { isOpenUntilTermination } from "#rules/gameserver/eligibility.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { countedPlayers } from "#rules/gameserver/player-wait.ts";
 import { isStopping } from "#rules/gameserver/stopping.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 import { awaitExits, type ExitContext } from "./exits.ts";
+import { OccupiedServers } from "./occupied-servers.ts";
 
 const POLL_MS = 1000;
 /** Listing every server of the cluster is expensive, so it is done less often. */
@@ -41,6 +45,8 @@ type Report = {
   /** `ageSeconds` is absent for a Reserved server, and if the start of the match is unknown. */
   readonly matches: (Listed & { readonly ageSeconds?: number })[];
   readonly idle: (Listed & { readonly moving: boolean })[];
+  /** The idle servers whose players the drain waits for. */
+  readonly occupied: (Listed & { readonly players: number; readonly secondsLeft: number })[];
   readonly stopping: Listed[];
 };
 
@@ -102,7 +108,11 @@ async function awaitMatches(context: Context, node: string, servers: ServersOfNo
     // An allocation may have been under way when the node was cordoned, so one empty result is not enough.
     const ends = report.drained ? wasDrained : left <= 0;
     wasDrained = report.drained;
-    const state = JSON.stringify([report.matches.map(({ name }) => name), report.refusesAllocations || report.idle]);
+    const state = JSON.stringify([
+      report.matches.map(({ name }) => name),
+      report.occupied.map(({ name, players }) => [name, players]),
+      report.refusesAllocations || report.idle,
+    ]);
     if (!report.drained && state !== printed) say(describe(report));
     printed = state;
     if (ends) return snapshot;
@@ -112,6 +122,7 @@ async function awaitMatches(context: Context, node: string, servers: ServersOfNo
 
 /** Lists by field selector, unless the cluster's GameServer definition does not allow that. */
 class ServersOfNode {
+  readonly occupied: OccupiedServers;
   readonly #client: Reader;
   readonly #node: string;
   #isSelectable = true;
@@ -119,6 +130,7 @@ class ServersOfNode {
   constructor(client: Reader, node: string) {
     this.#client = client;
     this.#node = node;
+    this.occupied = new OccupiedServers(client);
   }
 
   get pollMs(): number {
@@ -159,9 +171,15 @@ async function readSnapshot({ client, clock }: Context, name: string, servers: S
     .filter(isDeletable)
     .map((server) => ({ ...listed(server), moving: server.metadata.annotations?.[REPLACE_ANNOTATION] !== undefined }));
   const refusesAllocations = !departure || (departure.terminating && !live.some(isOpenUntilTermination));
-  const drained = matches.length === 0 && (refusesAllocations || idle.length === 0);
+  const now = clock.now();
+  const occupied = (await servers.occupied.among(live, node, now)).map(({ server, end }) => ({
+    ...listed(server),
+    players: countedPlayers(server),
+    secondsLeft: secondsLeft(end, now),
+  }));
+  const drained = matches.length + occupied.length === 0 && (refusesAllocations || idle.length === 0);
   const stopping = all.filter(isStopping).map(listed);
-  return { report: { node: name, drained, refusesAllocations, matches, idle, stopping }, servers: all };
+  return { report: { node: name, drained, refusesAllocations, matches, idle, occupied, stopping }, servers: all };
 }
 
 const listed = ({ metadata: { namespace = "", name = "", labels }, status }: GameServer): Listed => ({
@@ -177,7 +195,7 @@ function describeDrained({ node, idle }: Report): string {
   return `${drained}\nIdle servers still running: ${idle.length}. A game can still call Allocate() or Reserve() itself.`;
 }
 
-function describe({ matches, idle, refusesAllocations }: Report): string {
+function describe({ matches, idle, occupied, refusesAllocations }: Report): string {
   const lines: string[] = [];
   if (matches.length > 0) {
     const rows = matches
@@ -189,6 +207,21 @@ function describe({ matches, idle, refusesAllocations }: Report): string {
     lines.push(`Waiting for ${matches.length} ${matches.length === 1 ? "match" : "matches"}:`);
     lines.push(textTable(["NAMESPACE", "NAME", "FLEET", "STATE", "AGE"], rows));
     if (matches.length > MAX_ROWS) lines.push(`and ${matches.length - MAX_ROWS} more`);
+  }
+  if (occupied.length > 0) {
+    const rows = occupied
+      .slice(0, MAX_ROWS)
+      .map((each) => [
+        each.namespace,
+        each.name,
+        each.fleet,
+        `${each.players}`,
+        formatDuration(each.secondsLeft * 1000),
+      ]);
+    const players = occupied.reduce((sum, each) => sum + each.players, 0);
+    lines.push(`Waiting for ${players} ${players === 1 ? "player" : "players"} without a match to leave:`);
+    lines.push(textTable(["NAMESPACE", "NAME", "FLEET", "PLAYERS", "TIME LEFT"], rows));
+    if (occupied.length > MAX_ROWS) lines.push(`and ${occupied.length - MAX_ROWS} more`);
   }
   if (idle.length > 0 && !refusesAllocations) {
     const moving = idle.filter(({ moving }) => moving).length;

@@ -6,6 +6,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { hasPlayers } from "#rules/gameserver/player-wait.ts";
 import { buildPod, type PodOptions } from "#rules/pod/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -107,7 +108,7 @@ export class Consolidator implements Runnable {
     this.#history = new Map(
       occupied.map(({ node, servers }) => {
         const history = this.#history.get(nameOf(node)) ?? { notBefore: now + idleMs, failures: 0 };
-        if (!servers.every(isDeletable)) history.notBefore = Math.max(history.notBefore, now + idleMs);
+        if (!servers.every(isEmpty)) history.notBefore = Math.max(history.notBefore, now + idleMs);
         return [nameOf(node), history];
       }),
     );
@@ -180,7 +181,7 @@ export class Consolidator implements Runnable {
       return "a server started on an empty node";
     if (servers.length === 0) return undefined;
     if (nodeCounts.availabilityOf(name) !== "Available") return "the node is out of service";
-    if (!servers.every(isDeletable)) return "a match started on the node";
+    if (!servers.every(isEmpty)) return "a match started on the node";
     if (!servers.every((server) => this.isMoving(server))) return "a new server started on the node";
     if (!servers.every((server) => isMovable(server, informers))) return "a fleet opted out";
     return now - attempt.progressAt >= STALL_MS ? "replacements did not become Ready" : this.#shortage();
@@ -202,6 +203,8 @@ export class Consolidator implements Runnable {
 }
 
 const nameOf = ({ metadata }: Node): string => metadata.name ?? "";
+
+const isEmpty = (server: GameServer): boolean => isDeletable(server) && !hasPlayers(server);
 
 const isLeavingItsNode = (server: GameServer): boolean =>
   server.metadata.annotations?.[REPLACE_ANNOTATION] === "NodeLeaving" && isDeletable(server);

@@ -10,9 +10,10 @@ import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { decideOldServers } from "../decide-old-servers.ts";
+import { decideOldServers, type OldServers } from "../decide-old-servers.ts";
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
@@ -140,7 +141,7 @@ class FleetReconciler {
   }
 
   async reconcile(key: string): Promise<Outcome> {
-    const { clock, informers, autoscalingOf, keepsFiles } = this.#options;
+    const { clock, autoscalingOf } = this.#options;
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
@@ -148,12 +149,14 @@ class FleetReconciler {
     const revisions = { ...roles, rollout: decideMatches(roles, (set, stored) => this.#matches.totalOf(set, stored)) };
     const observation = this.#observer.observe(fleet, revisions);
     const autoscaling = autoscalingOf?.(fleet);
+    const stopping = this.#oldServersOf(fleet, revisions.old, autoscaling);
     const plan = decideRollout({
       fleet,
       revisions,
       observation,
       isAutoscaled: autoscaling !== undefined,
       hasBehavior: !!autoscaling?.hasBehavior,
+      occupied: stopping.awaited.filter(waitsForPlayers).length,
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -163,17 +166,8 @@ class FleetReconciler {
       fleet = await this.#writeStatus(fleet, plan, uncounted);
       uncounted = undefined;
     }
-    const awaited = fleet.spec.strategy?.type === "Recreate" ? plan.old : [];
-    const mayOverlap = awaited.length > 0 && !keepsFiles && !alwaysAwaitsExits(fleet);
-    const { awaitsExits } = safeguardsOf(fleet);
-    const maxReplicas = (mayOverlap && (awaitsExits ? autoscaling?.maxReplicas() : Infinity)) || 0;
-    const stopping = decideOldServers(
-      awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
-      Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),
-      clock.now(),
-    );
     // Autoscalers read the status, so it is updated even if a set could not be.
-    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, plan, sets, stopping.awaited)]);
+    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, plan, sets, stopping.awaited.length)]);
     const error: unknown = outcome.status === "rejected" ? outcome.reason : undefined;
     const rejection = isForbidden(error) || isInvalid(error) ? error.message : undefined;
     await this.#writeStatus(fleet, withRejection(plan, rejection), uncounted);
@@ -187,6 +181,20 @@ class FleetReconciler {
     ];
     const waitMs = Math.min(...waits.map((ms) => ms ?? Infinity));
     if (waitMs < Infinity) return { requeueAfterMs: waitMs };
+  }
+
+  /** The servers of the sets `old` that Recreate waits for. */
+  #oldServersOf(fleet: Fleet, old: readonly GameServerSet[], autoscaling: Autoscaling | undefined): OldServers {
+    const { clock, informers, keepsFiles } = this.#options;
+    const awaited = fleet.spec.strategy?.type === "Recreate" ? old : [];
+    const mayOverlap = awaited.length > 0 && !keepsFiles && !alwaysAwaitsExits(fleet);
+    const { awaitsExits } = safeguardsOf(fleet);
+    const maxReplicas = (mayOverlap && (awaitsExits ? autoscaling?.maxReplicas() : Infinity)) || 0;
+    return decideOldServers(
+      awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
+      Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),
+      clock.now(),
+    );
   }
 
   /** Returns false if the fleet must be polled, because servers that never reach the cache produce no events. */

@@ -59,18 +59,22 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
     isCarried: carrier !== undefined,
     busyInOld: sum(inOld, ({ busy }) => busy),
   };
+  const sets = [...(current ? [current] : []), ...old];
   const states = {
     Available: available(view),
     Progressing: progressing(view),
     RolloutBlocked: rolloutBlocked(view),
-    ReplacementBlocked: replacementBlocked([...(current ? [current] : []), ...old]),
+    ReplacementBlocked: fromSets(sets, "ReplacementBlocked"),
+    WaitingForExit: fromSets(sets, "WaitingForExit"),
+    WaitingForPlayers: fromSets(sets, "WaitingForPlayers"),
   };
   return withConditions(fleet, states, now);
 }
 
-function replacementBlocked(sets: readonly GameServerSet[]): FleetConditionState<"ReplacementBlocked"> | undefined {
-  const [blocked] = sets.flatMap(({ status }) => conditionOf(status?.conditions, "ReplacementBlocked") ?? []);
-  return blocked && { status: "True", reason: "ReplacementNotReady", message: blocked.message };
+/** The condition of the first set that has it. */
+function fromSets(sets: readonly GameServerSet[], type: keyof typeof FLEET_CONDITIONS): ConditionState | undefined {
+  const [found] = sets.flatMap(({ status }) => conditionOf(status?.conditions, type) ?? []);
+  return found && { status: "True", reason: found.reason, message: found.message };
 }
 
 function available(view: View): FleetConditionState<"Available"> {

@@ -24,6 +24,8 @@ export interface RolloutSnapshot {
   readonly isAutoscaled: boolean;
   /** An autoscaler of the fleet has `spec.behavior`. */
   readonly hasBehavior?: boolean;
+  /** Old servers that keep their place while they wait for their players. Like a match, they leave a rollout complete. */
+  readonly occupied?: number;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -40,7 +42,7 @@ export interface RolloutPlan extends Revisions {
 }
 
 export function decideRollout(input: RolloutSnapshot): RolloutPlan {
-  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, now } = input;
+  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, occupied = 0, now } = input;
   const { current, old, fallback } = revisions;
   const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
   const candidates = observation?.candidates ?? [];
@@ -54,7 +56,7 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   else if (fallback && observation) rollout = decideCanary({ fleet, rollout, now, ...observation });
 
   const outdated = old.map(replicaCounts);
-  const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(outdated, ({ busy }) => busy));
+  const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(outdated, ({ busy }) => busy) - occupied);
   // In a busy fleet some servers are always starting, so those that have completed a match count too.
   const up = availableReplicas + (observation?.completed ?? 0);
   const snapshot = { ...revisions, fleet, rollout, health, needed, up };

@@ -1,9 +1,11 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
+import { isReplica } from "../gameserverset/decide-replacements.ts";
 import { type ControllerInformers, serversOfFleet } from "../informers.ts";
 import type { Health, Observation } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
@@ -24,10 +26,12 @@ export class DrainTracker {
   }
 
   /** Checks the fleet's nodes, and returns how drains affect it. `now` is monotonic. */
-  observe(fleet: Fleet, { current, fallback }: Revisions, now: number): Drains {
+  observe(fleet: Fleet, { current, old, fallback }: Revisions, now: number): Drains {
     const { isDraining, isEvacuating, stranded } = this.#drainOf(fleet, current);
     this.#drainEnd = isDraining ? Infinity : Math.min(this.#drainEnd, now);
-    this.#shortageEnd = isEvacuating || lacksNodes(fallback) ? Infinity : Math.min(this.#shortageEnd, now);
+    // A server that waits for its players may hold the room that was freed for a new one.
+    const holdsRoom = old.some(({ status }) => conditionOf(status?.conditions, "WaitingForPlayers"));
+    this.#shortageEnd = isEvacuating || holdsRoom || lacksNodes(fallback) ? Infinity : Math.min(this.#shortageEnd, now);
     return {
       sinceDrain: Math.max(0, now - this.#drainEnd),
       sinceShortage: Math.max(0, now - this.#shortageEnd),
@@ -46,7 +50,7 @@ export class DrainTracker {
     const placed = serversOfFleet(this.#informers, fleet).filter(({ status }) => status?.nodeName);
     const byNode = Map.groupBy(placed, ({ status }) => status?.nodeName ?? "");
     const out = [...byNode].flatMap(([name, servers]) => (isOut(nodes.lister.get(name)) ? servers : []));
-    const idle = out.filter((server) => isDeletable(server) && !isBeingDeleted(server));
+    const idle = out.filter((server) => isDeletable(server) && isReplica(server));
     const hasNoNode = lacksNodes(current) && nodes.lister.list().every(isOut);
     return {
       isDraining: idle.length > 0 || hasNoNode,

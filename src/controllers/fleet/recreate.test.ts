@@ -1,7 +1,9 @@
-/** Recreate in a fleet whose servers are slow to stop, under the real controllers. */
+/** Recreate, and a fleet of one, whose servers are slow to stop, under the real controllers. */
 import { expect, test } from "vitest";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import { conditionOfFleet } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 
@@ -64,7 +66,7 @@ async function slowToStop({ type = "Recreate", replicas = 1, source = SAVES as o
   return { world, traffic, readyAfter, exit };
 }
 
-test.each([{}, { source: { emptyDir: {} }, waits: "true" }])(
+test.each([{}, { type: "RollingUpdate" }, { source: { emptyDir: {} }, waits: "true" }])(
   "a fleet of one starts its next game only after the last one has saved: %j",
   async (options) => {
     const { world, traffic, readyAfter, exit } = await slowToStop(options);
@@ -80,13 +82,70 @@ test.each([{}, { source: { emptyDir: {} }, waits: "true" }])(
   },
 );
 
+test("a rolling update starts beside a running game, but not beside the old build's last save", async () => {
+  const { world, traffic, readyAfter, exit } = await slowToStop({ type: "RollingUpdate" });
+  const release = (image: string) =>
+    world.api.client.patch(FLEETS, "default", "arena", {
+      type: "json",
+      operations: [
+        { op: "replace", path: "/spec/template/spec/template/spec/containers/0/image", value: `game:${image}` },
+      ],
+    });
+  await release("good2");
+  await traffic.idle(5000);
+  expect(await traffic.ready()).toContain("good2");
+  await traffic.idle(40_000);
+  await exit();
+
+  await traffic.request();
+  expect(await readyAfter(6000)).toBe(0);
+  await release("good3");
+  expect(await readyAfter(20_000)).toBe(0);
+  expect((await conditionOfFleet(world, "WaitingForExit"))?.message).toMatch(/arena-\w+-\w+ to save and exit, until/);
+  await exit();
+  await traffic.idle(5000);
+  expect(await traffic.ready()).toContain("good3");
+  expect(await conditionOfFleet(world, "WaitingForExit")).toBeUndefined();
+});
+
+test.each(["Recreate", "RollingUpdate"])("a %s fleet that is applied again waits for the deleted one", async (type) => {
+  const { world, traffic, readyAfter, exit } = await slowToStop({ type });
+  const { client } = world.api;
+  const fresh = async () => (await world.servers()).filter(({ metadata }) => !metadata.deletionTimestamp).length;
+  const applyAgain = async () => {
+    const { apiVersion, kind, spec } = await traffic.fleet();
+    const old = await world.servers();
+    await client.delete(FLEETS, "default", "arena");
+    await client.create(FLEETS, { apiVersion, kind, metadata: { name: "arena", namespace: "default" }, spec });
+    // The garbage collector is late.
+    await readyAfter(3000);
+    expect(await world.servers()).toHaveLength(1);
+    for (const { metadata } of old) {
+      await client.delete(GAMESERVERSETS, "default", metadata.ownerReferences?.[0]?.name ?? "");
+      await client.delete(GAMESERVERS, "default", metadata.name ?? "");
+    }
+  };
+  await applyAgain();
+  await readyAfter(20_000);
+  expect(await fresh()).toBe(0);
+  await exit();
+  expect(await readyAfter(5000)).toBe(1);
+
+  // This game never exits.
+  await applyAgain();
+  await readyAfter(55_000);
+  expect(await fresh()).toBe(0);
+  await readyAfter(15_000);
+  expect(await fresh()).toBe(1);
+});
+
 test("a game that never exits delays its successor by 30 s beyond its grace period", async () => {
   const { traffic, readyAfter } = await slowToStop();
   await traffic.request();
   expect([await readyAfter(55_000), await readyAfter(15_000)]).toEqual([0, 1]);
 });
 
-test.each([{ type: "RollingUpdate" }, { replicas: 2 }, { source: { emptyDir: {} } }])(
+test.each([{ replicas: 2 }, { source: { emptyDir: {} } }])(
   "any other fleet replaces a stopping game at once: %j",
   async (options) => {
     const { traffic, readyAfter } = await slowToStop(options);

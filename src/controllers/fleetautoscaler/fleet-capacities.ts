@@ -1,6 +1,7 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { BY_OWNER, type ControllerInformers, fleetKeyOf, serversOfFleet } from "../informers.ts";
 import type { FleetServers, Slots, Start } from "./decide-avoided.ts";
 import { isUnused, MAX_STARTS, withReportedCapacities } from "./decide-new-server.ts";
@@ -67,7 +68,8 @@ export class FleetCapacities {
     return {
       fleet,
       sets: this.#informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? ""),
-      servers: () => (servers ??= serversOfFleet(this.#informers, fleet)),
+      // A server that only stays for its players is no part of the fleet's size, nor of its buffer.
+      servers: () => (servers ??= serversOfFleet(this.#informers, fleet).filter((each) => !waitsForPlayers(each))),
       starts: this.#starts.get(objectKey(fleet)) ?? [],
     };
   }

@@ -1,17 +1,22 @@
 import type { GAMESERVERSET_CONDITIONS } from "#api/agones/fleet/condition-types.ts";
 import type { GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
-import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { timeText } from "#api/meta/time.ts";
 import { describeRetry, describeStarted, describeUnavailable } from "#rules/fleet/start-messages.ts";
 import { findStartProblems, type StartSnapshot, startingServers, timeLeft } from "#rules/fleet/start-problems.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
+import { overdueAt } from "#rules/gameserver/stopping.ts";
 import { type ConditionState, withConditions } from "../decide-conditions.ts";
-import { decideReplacements, withoutSurge } from "./decide-replacements.ts";
+import { decideReplacements, isReplica, withoutSurge } from "./decide-replacements.ts";
 
 export interface ConditionsSnapshot extends StartSnapshot {
   readonly set: GameServerSet;
   /** Why replacements are rejected or fail to start, if they do. */
   readonly replacementFailure: string | undefined;
+  /** The servers whose games must exit before the set's next one starts. */
+  readonly predecessors?: readonly GameServer[];
 }
 
 export interface SetHealth {
@@ -37,6 +42,8 @@ export function decideConditions(snapshot: ConditionsSnapshot): SetHealth {
     BackingOff: backingOff(problems),
     Unschedulable: unschedulable(problems),
     ReplacementBlocked: replacementBlocked(snapshot),
+    WaitingForExit: waitingForExit(snapshot),
+    WaitingForPlayers: waitingForPlayers(snapshot),
   };
   const conditions = withConditions(snapshot.set, states, snapshot.now);
   // Even an empty list is stored beside a refusal, because readers would otherwise derive the problems from the conditions.
@@ -71,7 +78,7 @@ function unschedulable(problems: readonly StartProblem[]): SetConditionState<"Un
 
 function replacementBlocked(snapshot: ConditionsSnapshot): SetConditionState<"ReplacementBlocked"> | undefined {
   const { servers, replacementFailure, obstacleOf, why } = snapshot;
-  const { pairs, waiting } = decideReplacements(servers.filter((server) => !isBeingDeleted(server)));
+  const { pairs, waiting } = decideReplacements(servers.filter(isReplica));
   const count = pairs.length + waiting.length;
   const blocked = startingServers(pairs.map(({ replacement }) => replacement))
     .toSorted(anyOf(byAge, byName))
@@ -85,10 +92,26 @@ function replacementBlocked(snapshot: ConditionsSnapshot): SetConditionState<"Re
   return { status: "True", reason: "ReplacementNotReady", message: `${cause}; ${kept}` };
 }
 
+function waitingForExit(snapshot: ConditionsSnapshot): SetConditionState<"WaitingForExit"> | undefined {
+  const { set, servers, predecessors = [] } = snapshot;
+  const [last] = predecessors.toSorted(anyOf<GameServer>((a, b) => overdueAt(b) - overdueAt(a) || 0, byName));
+  if (!last || servers.filter(isReplica).length >= set.spec.replicas) return undefined;
+  const limit = overdueAt(last) < Infinity ? `, until ${timeText(overdueAt(last))} at the latest` : "";
+  const message = `the next server waits for the game of ${last.metadata.name} to save and exit${limit}`;
+  return { status: "True", reason: "PreviousGameRunning", message };
+}
+
+function waitingForPlayers({ servers }: ConditionsSnapshot): SetConditionState<"WaitingForPlayers"> | undefined {
+  const [first, ...others] = servers.filter(waitsForPlayers).sort(byName);
+  if (!first) return undefined;
+  const subject = others.length > 0 ? `and ${others.length} more stop when their` : "stops when its";
+  return { status: "True", reason: "PlayersConnected", message: `${first.metadata.name} ${subject} players have left` };
+}
+
 function available(snapshot: ConditionsSnapshot, problems: readonly StartProblem[]): SetConditionState<"Available"> {
   const { set, servers } = snapshot;
   const wanted = set.spec.replicas;
-  const living = servers.filter((server) => !isBeingDeleted(server)).length;
+  const living = servers.filter(isReplica).length;
   if (wanted === 0 && living === 0) return { status: "True", reason: "NoServersWanted", message: "" };
   const starting = startingServers(servers);
   const stuck = starting.filter((server) => timeLeft(server, snapshot) <= 0).length;

@@ -1,10 +1,12 @@
 /** Decides how a set replaces the idle servers that carry the replace annotation, without reducing its Ready servers. */
+
 import { REPLACE_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable, isStarting, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { NodeAvailability } from "#rules/gameserver/leaving-node.ts";
+import { hasPlayers, waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { maxSurge } from "../fleet/decide-shrink.ts";
 
 /** A marked server, and the server that was created to replace it. Together they count as one replica. */
@@ -23,7 +25,10 @@ export interface Replacements {
 
 const markOf = ({ metadata }: GameServer): string | undefined => metadata.annotations?.[REPLACE_ANNOTATION];
 
-const isMarkedIdle = (server: GameServer): boolean => markOf(server) !== undefined && isDeletable(server);
+export const isMarkedIdle = (server: GameServer): boolean => markOf(server) !== undefined && isDeletable(server);
+
+/** False once the set has given the server up, whether its game is stopping or waits for its players. */
+export const isReplica = (server: GameServer): boolean => !isBeingDeleted(server) && !waitsForPlayers(server);
 
 /** Why a set shuts this server down; undefined if the server has failed. */
 export const endReasonOf = (server: GameServer): string | undefined =>
@@ -74,9 +79,12 @@ export interface Surroundings {
   readonly needsRoom: (replacement: GameServer) => boolean;
 }
 
-/** True if the server is idle or stopping on a node that a new server could use. */
+/** True if the server is empty or stopping on a node that a new server could use. */
 export const freesRoom = (server: GameServer, availabilityOf: Surroundings["availabilityOf"]): boolean =>
-  isDeletable(server) && !!server.status?.nodeName && availabilityOf(server.status.nodeName) === "Available";
+  isDeletable(server) &&
+  !hasPlayers(server) &&
+  !!server.status?.nodeName &&
+  availabilityOf(server.status.nodeName) === "Available";
 
 /** The marked servers that do not wait for a replacement. The set removes them, and then fills the gap like any other. */
 export function removedFirst(
@@ -103,7 +111,7 @@ export const isReplacement = ({ metadata }: GameServer): boolean =>
  * surge for a larger fleet.
  */
 export function withoutSurge(servers: readonly GameServer[]): readonly GameServer[] {
-  const { pairs } = decideReplacements(servers.filter((server) => !isBeingDeleted(server)));
+  const { pairs } = decideReplacements(servers.filter(isReplica));
   if (pairs.length === 0) return servers;
   const surge = new Set(pairs.map(({ marked, replacement }) => (isActive(replacement) ? marked : replacement)));
   return servers.filter((server) => !surge.has(server));

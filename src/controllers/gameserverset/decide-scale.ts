@@ -3,10 +3,13 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { decidePlayerWaits, type PlayerWaitSnapshot } from "./decide-player-waits.ts";
 import {
   decideReplacements,
   freesRoom,
+  isMarkedIdle,
   isReplacement,
   type Replacements,
   removedFirst,
@@ -21,7 +24,7 @@ export interface ScaleLimits {
   readonly maxPending: number;
 }
 
-export interface ScaleSnapshot extends Surroundings {
+export interface ScaleSnapshot extends Surroundings, Pick<PlayerWaitSnapshot, "waitOf"> {
   readonly set: GameServerSet;
   /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
@@ -46,9 +49,11 @@ export interface ScaleDecision {
   /** Marked servers to create a replacement for, in addition. */
   readonly replace: readonly GameServer[];
   readonly remove: readonly GameServer[];
+  /** Updates that record which servers wait for their players. */
+  readonly waits: readonly GameServer[];
   /** A batch limit cut the work short: decide again at once. */
   readonly again: boolean;
-  /** When to requeue without an event, because the hold on a server in Error expires. */
+  /** When to requeue without an event, as when the hold on a server in Error expires. */
   readonly recheckAfterMs?: number;
 }
 
@@ -79,6 +84,7 @@ const isPending = (server: GameServer): boolean => {
 /**
  * Decides which servers to create and delete. Allocated and Reserved servers count and are never deleted. Terminating
  * servers do not count. Unhealthy servers, those in Error past their hold, and those of `removedFirst` are deleted.
+ * A server that waits for its players counts again if the set needs it, unless it is marked for replacement.
  */
 export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const { set, servers, limits, now, creationBudget, surge, replacementBudget } = snapshot;
@@ -86,16 +92,17 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const unusable: GameServer[] = [];
   const up: GameServer[] = [];
   let pending = 0;
-  let recheckAfterMs: number | undefined;
+  let recheckAfterMs = Infinity;
 
-  const living = servers.filter((server) => !isBeingDeleted(server));
+  const vacated = new Set(servers.filter((server) => waitsForPlayers(server) && isMarkedIdle(server)));
+  const living = servers.filter((server) => !isBeingDeleted(server) && !vacated.has(server));
   const first = removedFirst(living, snapshot).union(new Set(snapshot.withdrawn));
   for (const server of living) {
     const state = server.status?.state;
     const hold = state === "Error" ? errorHoldLeft(server, now) : 0;
     if (state === "Unhealthy" || (state === "Error" && hold === 0) || first.has(server)) unusable.push(server);
     else {
-      if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs ?? hold, hold);
+      if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs, hold);
       // The limit protects the scheduler and the kubelets, for which a later run is no work.
       if (isPending(server) && runOf(server) === 1) pending++;
       up.push(server);
@@ -121,15 +128,19 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const create = Math.min(missing, creations);
 
   const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced;
-  const wanted = [...new Set([...unusable, ...unneeded, ...excess])];
-  const remove = wanted.slice(0, limits.maxDeletions);
+  const players = decidePlayerWaits([...unusable, ...unneeded, ...excess, ...vacated], snapshot);
+  const remove = players.remove.slice(0, limits.maxDeletions);
+  const waits = players.updates.slice(0, limits.maxDeletions);
+  const isCutShort = players.remove.length + players.updates.length > remove.length + waits.length;
+  recheckAfterMs = Math.min(recheckAfterMs, players.recheckAfterMs ?? Infinity);
 
   return {
     create,
     replace: toReplace.slice(0, creations - create),
     remove,
-    again: (missing + toReplace.length > allowed && creations === allowed) || wanted.length > remove.length,
-    ...(recheckAfterMs !== undefined && { recheckAfterMs }),
+    waits,
+    again: (missing + toReplace.length > allowed && creations === allowed) || isCutShort,
+    ...(recheckAfterMs < Infinity && { recheckAfterMs }),
   };
 }
 

@@ -3,7 +3,8 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSet, GameServerSetStatus } from "#api/agones/fleet/fleet.ts";
 import { addAggregates, counterLimit, listLimit, saturatingAdd } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { isActive } from "#api/agones/gameserver/predicates.ts";
+import { isReplica } from "./decide-replacements.ts";
 
 type Sums = Map<string, AggregatedStatus>;
 const zero: AggregatedStatus = { allocatedCount: 0n, allocatedCapacity: 0n, count: 0n, capacity: 0n };
@@ -23,7 +24,7 @@ export function decideStatus(
   servers: readonly GameServer[],
   gates: FeatureGates,
 ): GameServerSetStatus {
-  const living = servers.filter((server) => !isBeingDeleted(server));
+  const living = servers.filter(isReplica);
   const inState = (state: string) => living.filter(({ status }) => status?.state === state).length;
   const status: GameServerSetStatus = {
     replicas: living.length,

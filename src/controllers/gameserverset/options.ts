@@ -1,10 +1,12 @@
 /** The dependencies and limits of the GameServerSet controller. */
+
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -37,6 +39,7 @@ export interface GameServerSetOptions {
   readonly nodeCounts: NodeCounts;
   readonly ports: PortAllocator;
   readonly gates: FeatureGates;
+  readonly taints?: NodeTaints | undefined;
   readonly product?: CloudProduct | undefined;
   readonly recorder: EventRecorder;
   readonly clock: Clock;

@@ -4,6 +4,7 @@ import type { Priority, SchedulingStrategy } from "#api/agones/common.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady } from "#api/agones/gameserver/predicates.ts";
 import { anyOf, byAge, byName, type Compare, order } from "#api/meta/object-order.ts";
+import { hasPlayers, waitsForPlayers } from "../gameserver/player-wait.ts";
 import { comparePriorities } from "../gameserver/priorities.ts";
 
 /** Ready and Allocated servers of a node. */
@@ -17,6 +18,8 @@ export interface NodeServerCounts {
 /**
  * Returns the servers in deletion order, as a new array. Does not decide which may be deleted.
  *
+ * Servers with counted players come last, and among them first those that are already waiting.
+ *
  * Packed empties one node at a time: servers without a known node come first, then leaving and NotReady nodes, then nodes by
  * fewest Ready and Allocated servers, then by node name. Within each group, servers that are not Ready yet come first, then
  * priorities and names decide. Distributed starts with servers that are waiting for a node and those on leaving and NotReady
@@ -27,6 +30,17 @@ export interface NodeServerCounts {
  * @param countsByNode by node name; a missing node is unknown
  */
 export function deletionOrder(
+  strategy: SchedulingStrategy | undefined,
+  priorities: readonly Priority[],
+  servers: readonly GameServer[],
+  countsByNode: ReadonlyMap<string, NodeServerCounts>,
+): GameServer[] {
+  const sorted = schedulingOrder(strategy, priorities, servers, countsByNode);
+  const rank = (server: GameServer): number => (hasPlayers(server) ? (waitsForPlayers(server) ? 1 : 2) : 0);
+  return sorted.some(hasPlayers) ? sorted.sort((a, b) => rank(a) - rank(b)) : sorted;
+}
+
+function schedulingOrder(
   strategy: SchedulingStrategy | undefined,
   priorities: readonly Priority[],
   servers: readonly GameServer[],

@@ -17,6 +17,8 @@ export interface Safeguards {
   readonly keepsServersInDrains: boolean;
   /** Recreate waits for old games to exit, even if nothing shows that they save. */
   readonly awaitsExits: boolean;
+  /** A Ready server is not stopped at once while the wrapper counts players on it. */
+  readonly awaitsPlayers: boolean;
   /** Failed starts slow down the creation of servers. */
   readonly backsOff: boolean;
   /** New Pods prefer nodes on which no start has just failed. */
@@ -39,6 +41,7 @@ export function safeguardsOf(owner: KubeObject | undefined): Safeguards {
     rejectsBuilds: guardsRollouts,
     keepsServersInDrains: guardsRollouts,
     awaitsExits: isOn,
+    awaitsPlayers: isOn,
     backsOff: isOn,
     avoidsBadNodes: isOn,
     movesIdleServers: isOn,

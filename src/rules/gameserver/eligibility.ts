@@ -8,6 +8,7 @@ import { hasCordonGraceEnded } from "./cordon-grace.ts";
 import { drainWarning, isRetired } from "./drain.ts";
 import { hasStaleProcess } from "./launch.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
+import { waitsForPlayers } from "./player-wait.ts";
 import { isDisconnected, streamStateOf } from "./sdk-streams.ts";
 
 export type Rank = "Normal" | "LastResort" | "Never";
@@ -24,6 +25,7 @@ export const ELIGIBILITY = {
   /** Unlike the other last resorts, it is not skipped for a later selector. */
   nodeCordoned: { rank: "LastResort", reason: "node is leaving" },
   nodeLeaving: { rank: "LastResort", reason: "node is leaving" },
+  waitsForPlayers: { rank: "LastResort", reason: "stops when its players have left" },
   nodeNotReady: { rank: "LastResort", reason: "node is NotReady" },
   rejected: { rank: "LastResort", reason: "version is rejected" },
   expiring: { rank: "LastResort", reason: "lifetime is ending" },
@@ -74,6 +76,7 @@ export function eligibilityDespiteRetirement(
   if (drainWarning(server, "lifetime")) return ELIGIBILITY.expiring;
   if (allocationWeight(set) === 0) return ELIGIBILITY.rejected;
   if (node === "NotReady" || node === "ScalingDownNotReady") return ELIGIBILITY.nodeNotReady;
+  if (waitsForPlayers(server)) return ELIGIBILITY.waitsForPlayers;
   if (node === "Available") return ELIGIBILITY.normal;
   return node === "Cordoned" && !hasCordonGraceEnded(server) ? ELIGIBILITY.nodeCordoned : ELIGIBILITY.nodeLeaving;
 }

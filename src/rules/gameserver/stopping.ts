@@ -8,9 +8,11 @@ import { runOf } from "./reuse.ts";
 /** Time to delete the Pod and to report its end. A server that takes longer is stuck, as on a lost node. */
 const SLACK_SECONDS = 30;
 
+export const gracePeriodMs = ({ spec }: GameServer): number =>
+  Number(spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
+
 /** How long it is worth waiting for the server's game to exit, from the start of its stop. */
-export const stopLimitMs = ({ spec }: GameServer): number =>
-  (Number(spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) + SLACK_SECONDS) * 1000;
+export const stopLimitMs = (server: GameServer): number => gracePeriodMs(server) + SLACK_SECONDS * 1000;
 
 /** When that time is over, in milliseconds since the epoch. Infinity until the server is deleted. */
 export function overdueAt(server: GameServer): number {

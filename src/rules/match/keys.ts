@@ -64,6 +64,10 @@ export const END_CAUSE_ANNOTATION = "stadion.dev/match-end-cause";
 export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
 /** With the value `true`: the server's node is terminating, and its fleet has no safeguards. Allocators do not watch Fleets. */
 export const OPEN_UNTIL_TERMINATION_ANNOTATION = "stadion.dev/open-until-termination";
+/** The wrapper's last count of the players on a server without a match. It is absent until there has been one. */
+export const WRAPPER_PLAYERS_ANNOTATION = "agones.dev/sdk-wrapper-players";
+/** `START/END` in RFC 3339: the set no longer wants this Ready server, and waits for those players to leave. */
+export const PLAYER_WAIT_ANNOTATION = "stadion.dev/player-wait";
 /** `NODE,…`: where starts of the server's set had just failed. Its Pod prefers other nodes. */
 export const AVOIDED_NODES_ANNOTATION = "stadion.dev/avoided-nodes";
 /** Why the API keeps refusing the Pod of a server that is still Creating. */
@@ -176,10 +180,12 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   // It is set after the reset, and so remains until the next process is Ready.
   [ENDED_BY_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "inherited" },
   [CORDON_GRACE_ANNOTATION]: { lasts: "match", setBy: "other", hidden: "always" },
+  [PLAYER_WAIT_ANNOTATION]: { lasts: "match", setBy: "other", hidden: "always" },
   [CLAIMED_ANNOTATION]: { lasts: "match", setBy: "game" },
 
   // A game written for Agones may set it once, for its own purposes. A request that waits for a load removes it.
   [LOADED_ANNOTATION]: { lasts: "run", setBy: "game", reservedValue: "true" },
+  [WRAPPER_PLAYERS_ANNOTATION]: { lasts: "run", setBy: "game" },
   // Seats belong to their lists, which outlast a match.
   [HELD_SEATS_ANNOTATION]: { lasts: "run", setBy: "transition" },
   [RETURNING_SEATS_ANNOTATION]: { lasts: "run", setBy: "transition" },

@@ -9,8 +9,10 @@ export const FLEET_CONDITIONS = {
   Progressing: ["RollingOut", "Scaling", "UpToDate", "Stalled", "Paused", "Aborted"],
   /** A rolling update is waiting for something outside Stadion's control. */
   RolloutBlocked: ["NewServersNotReady", "ServersInUse", "Aborted", "NotBlocked"],
-  /** Present only while one of the fleet's sets has this condition. */
+  /** Each of these is present only while one of the fleet's sets has it. */
   ReplacementBlocked: ["ReplacementNotReady"],
+  WaitingForExit: ["PreviousGameRunning"],
+  WaitingForPlayers: ["PlayersConnected"],
 } as const satisfies ConditionReasons;
 
 export const GAMESERVERSET_CONDITIONS = {
@@ -31,6 +33,10 @@ export const GAMESERVERSET_CONDITIONS = {
   Unschedulable: ["NoNodeFits"],
   /** Present only while an idle server stays because its replacement cannot start. */
   ReplacementBlocked: ["ReplacementNotReady"],
+  /** Present only while the next server of a fleet of one waits for the last game to save. */
+  WaitingForExit: ["PreviousGameRunning"],
+  /** Present only while a Ready server stays because it has players. */
+  WaitingForPlayers: ["PlayersConnected"],
 } as const satisfies ConditionReasons;
 
 /** Reasons by condition type. */
