@@ -17,7 +17,7 @@ export function idleWorldWarnings(applied: Applied, commandPrefix: string): stri
   const isReachable = before.spec.template.spec.ports?.some(({ portPolicy }) => portPolicy === "Static");
   if (!runsOneGame(next) || next.spec.paused || !isReachable || !before.status?.readyReplicas) return [];
   return [
-    `the server of fleet ${name} is Ready and not Allocated, so this release stops it at once, even if players are connected. To protect a world, allocate it after every start, also after a crash: ${commandPrefix} allocate ${name}${namespaceFlag(namespace)} --world NAME`,
+    `the server of fleet ${name} is Ready and not Allocated, so this release stops it at once, even if players are connected, unless --players-command counts them. To protect a world, allocate it after every start, also after a crash: ${commandPrefix} allocate ${name}${namespaceFlag(namespace)} --world NAME`,
   ];
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { CLAIM_WINDOW_ANNOTATION } from "#rules/match/keys.ts";
+import { CLAIM_WINDOW_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
 import { emptySeconds, lastQueryProblem, silentSeconds } from "./player-log.ts";
 import { BROKEN, SILENT, WatchedGame } from "./testing/watched-game.ts";
 
@@ -161,9 +161,21 @@ test("a query that fails every other time does not fill the log", async () => {
 });
 
 test("the counter follows the answers up to its capacity, and keeps its count without one", async () => {
-  const game = new WatchedGame().follow();
+  const game = new WatchedGame().allocate().follow();
   for (const answer of [2, 2, SILENT, 99, 99, 0]) await Object.assign(game, { answer }).pass(5);
   expect(game.writes).toEqual(["players=2", "players=10", "players=0"]);
+});
+
+test("a server without a match declares its players, whatever its counter can hold", async () => {
+  const game = new WatchedGame().follow();
+  const declared = [];
+  for (const answer of [0, 2, 2, SILENT, 99, 0]) {
+    Object.assign(game, { answer });
+    await game.pass(5);
+    declared.push(game.server.object_meta.annotations[WRAPPER_PLAYERS_ANNOTATION]);
+  }
+  expect(declared).toEqual([undefined, "2", "2", "2", "99", "0"]);
+  expect(game.writes.filter((each) => each === "wrapper-players")).toHaveLength(3);
 });
 
 test("only a player of the match confirms its claim, even one who left during an outage", async () => {

@@ -68,6 +68,24 @@ test("a timeout reports the remaining matches, and a second drain cannot postpon
   expect(await spec()).toEqual(first);
 });
 
+test("drain names the Ready servers with counted players, and waits for them as for a match", async () => {
+  const { run, client, add } = await withNode();
+  await Promise.all([add("standalone", "Ready"), add("waiting", "Ready")]);
+  const annotate = (name: string, annotations: Record<string, string>) =>
+    client.patch(GAMESERVERS, "default", name, { type: "merge", patch: { metadata: { annotations } } });
+  const wait = [-480_000, 120_000].map((ms) => timeText(Date.now() + ms)).join("/");
+  await annotate("standalone", { "agones.dev/sdk-wrapper-players": "1" });
+  await annotate("waiting", { "agones.dev/sdk-wrapper-players": "2", "stadion.dev/player-wait": wait });
+  expect(await run("drain --timeout 1ms")).toMatchObject({
+    code: 5,
+    out: expect.stringMatching(
+      /3 players.*\n.*\ndefault +standalone +arena +1 +10m.*\ndefault +waiting +arena +2 +[12]m/,
+    ),
+  });
+  const { occupied } = JSON.parse((await run("drain --deadline 20s --timeout 1ms -o json")).out);
+  expect(occupied).toMatchObject([{ name: "waiting", players: 2 }]);
+});
+
 test("on a node that is only cordoned, the drain waits for idle servers too, and fails if the node is uncordoned", async () => {
   const { client, add } = await withNode();
   await add("idle", "Ready");

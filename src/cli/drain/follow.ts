@@ -45,8 +45,8 @@ type Report = {
   /** `ageSeconds` is absent for a Reserved server, and if the start of the match is unknown. */
   readonly matches: (Listed & { readonly ageSeconds?: number })[];
   readonly idle: (Listed & { readonly moving: boolean })[];
-  /** The idle servers whose players the drain waits for. */
-  readonly occupied: (Listed & { readonly players: number; readonly secondsLeft: number })[];
+  /** The idle servers whose players the drain waits for, if there are any. */
+  readonly occupied?: (Listed & { readonly players: number; readonly secondsLeft: number })[];
   readonly stopping: Listed[];
 };
 
@@ -110,7 +110,7 @@ async function awaitMatches(context: Context, node: string, servers: ServersOfNo
     wasDrained = report.drained;
     const state = JSON.stringify([
       report.matches.map(({ name }) => name),
-      report.occupied.map(({ name, players }) => [name, players]),
+      report.occupied?.map(({ name, players }) => [name, players]),
       report.refusesAllocations || report.idle,
     ]);
     if (!report.drained && state !== printed) say(describe(report));
@@ -179,7 +179,18 @@ async function readSnapshot({ client, clock }: Context, name: string, servers: S
   }));
   const drained = matches.length + occupied.length === 0 && (refusesAllocations || idle.length === 0);
   const stopping = all.filter(isStopping).map(listed);
-  return { report: { node: name, drained, refusesAllocations, matches, idle, occupied, stopping }, servers: all };
+  return {
+    report: {
+      node: name,
+      drained,
+      refusesAllocations,
+      matches,
+      idle,
+      ...(occupied.length > 0 && { occupied }),
+      stopping,
+    },
+    servers: all,
+  };
 }
 
 const listed = ({ metadata: { namespace = "", name = "", labels }, status }: GameServer): Listed => ({
@@ -195,7 +206,7 @@ function describeDrained({ node, idle }: Report): string {
   return `${drained}\nIdle servers still running: ${idle.length}. A game can still call Allocate() or Reserve() itself.`;
 }
 
-function describe({ matches, idle, occupied, refusesAllocations }: Report): string {
+function describe({ matches, idle, occupied = [], refusesAllocations }: Report): string {
   const lines: string[] = [];
   if (matches.length > 0) {
     const rows = matches

@@ -2,13 +2,16 @@
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { printGameWarnings } from "#diagnosis/explain/warnings.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
+import { PlayerWaitReport } from "#operations/player-waits.ts";
 import {
   canUndo,
   describeFailedStops,
@@ -23,6 +26,8 @@ import { formatted, type OutputFormat, oneLine } from "../output.ts";
 
 const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 1_000;
+/** As often as the wrapper counts them. */
+const PLAYERS_POLL_MS = 5_000;
 /** Applies only without `--timeout`. A block can clear by itself, for example when a node is added. */
 const MAX_BLOCKED_MS = 600_000;
 
@@ -47,7 +52,9 @@ export async function followRollout(
   const outage = new Outage(context);
   const started = clock.monotonic();
   const warned = new Set<string>();
-  let [fleet, printed, unblockedAt] = [first, "", started];
+  const say = (line: string): void => terminal[options.output === "table" ? "out" : "err"](line);
+  const players = new PlayerWaitReport(say);
+  let [fleet, printed, unblockedAt, listAt] = [first, "", started, started];
   for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, MAX_POLL_MS)) {
     const state = rolloutState(fleet);
     const now = clock.monotonic();
@@ -58,12 +65,16 @@ export async function followRollout(
     const line = describeRollout(fleet, fallbackRevision(fleet) === undefined ? [] : await setsOf(client, fleet));
     const gist = state.phase === "Blocked" ? line.replace(oneLine(state.message), withoutNumbers) : line;
     if (gist !== printed && (!isPending || printed === "")) {
-      terminal[options.output === "table" ? "out" : "err"](line);
+      say(line);
       printed = gist;
     }
     for (const [key, warning] of isPending ? [] : warningsOf(fleet, commandPrefix)) {
       if (!warned.has(key)) terminal.err(`Warning: ${warning}`);
       warned.add(key);
+    }
+    if (end || now >= listAt) {
+      listAt = now + PLAYERS_POLL_MS;
+      players.update(await serversIfWaiting(client, fleet), clock.now());
     }
     if (end) {
       await printGameWarnings(terminal, client, fleet);
@@ -90,6 +101,13 @@ async function setsOf(client: Reader, { metadata: { namespace, name } }: Fleet):
   } catch {
     return [];
   }
+}
+
+/** The fleet's servers if some wait for their players. Empty if they cannot be read. */
+async function serversIfWaiting(client: Reader, { metadata, status }: Fleet): Promise<readonly GameServer[]> {
+  if (!conditionOf(status?.conditions, "WaitingForPlayers")) return [];
+  const options = { namespace: metadata.namespace, labelSelector: `${FLEET_LABEL}=${metadata.name}` };
+  return (await client.list(GAMESERVERS, options).catch(() => undefined))?.items ?? [];
 }
 
 /** The message of a blocked rollout quotes the game, whose times and IDs differ at each retry. */

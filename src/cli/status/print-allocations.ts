@@ -33,8 +33,9 @@ export function causeLines(
 
 /** Empty if the fleet is in its desired state. */
 export const progressOf = ({ status }: Fleet): string =>
-  conditionOf(status?.conditions, "Progressing")?.message ||
-  (conditionOf(status?.conditions, "ReplacementBlocked")?.message ?? "");
+  ["WaitingForExit", "WaitingForPlayers", "Progressing", "ReplacementBlocked"]
+    .map((type) => conditionOf(status?.conditions, type)?.message)
+    .find(Boolean) ?? "";
 
 /** Formats the allocation status for the terminal, and returns one string per paragraph. */
 export function describeAllocations(

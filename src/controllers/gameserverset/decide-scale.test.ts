@@ -8,6 +8,7 @@ const decide = (replicas: number, servers: ScaleSnapshot["servers"], more: Parti
   const {
     remove,
     replace: _,
+    waits: __,
     ...rest
   } = decideScale({
     set: buildSet("set", replicas),

@@ -264,6 +264,14 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
       ? "is scaled to zero"
       : `${ready > 0 ? `ran out of Ready servers. It now has ${ready} Ready,` : "has no Ready server:"} ${inUse} in use and ${starting} starting`;
   const finding = { reason: "EmptyBuffer", subject: subjectOf(fleet), message: `Fleet ${name} ${state}.` } as const;
+  const predecessor = conditionOf(fleet.status?.conditions, "WaitingForExit");
+  if (predecessor && inUse + ready === 0)
+    return {
+      ...finding,
+      message: `Fleet ${name} has no Ready server: ${predecessor.message}.`,
+      advice: "It then loads that save. If this takes long, check that the game exits when it is asked to stop",
+      command: `logs fleet/${argumentsOf(fleet)}`,
+    };
   if (size > 0 && inUse + ready === 0 && !autoscaler?.spec.behavior?.scaleToZero)
     return {
       ...finding,
