@@ -16,6 +16,7 @@ import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
 import { type Handler, type ServeMatches, withJoins } from "./matches/service.ts";
 import { awaitingLoad } from "./matches/steps/await-load.ts";
 import { currentServer } from "./matches/steps/current-server.ts";
+import { previewingRepeats } from "./matches/steps/preview-repeat.ts";
 import { restoreKey } from "./matches/steps/restore-key.ts";
 import { type MatchServiceOptions, matchService } from "./matches/wire.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
@@ -86,6 +87,8 @@ export function pipelineToEngine(
     ...(restores ? [restores.refuse] : []),
     // Restores the expired key of a match that still runs.
     restoreKey(matches.index, engine.keys),
+    // Gives a dry run the server of its match ID, if that match runs.
+    previewingRepeats(matches.index, options.gates),
     // Refuses launch parameters that no server's template takes.
     names.checkParameters,
     // If no server matched, looks for a misspelled fleet or namespace.
@@ -131,5 +134,5 @@ export const validate =
     const defaulted = defaultAllocation(request, gates);
     const errors = validateAllocation(defaulted, gates);
     if (errors.length > 0) throw invalidObject(GROUP, "GameServerAllocation", request.metadata.name ?? "", errors);
-    return next(withMatchId(convertSelectors(defaulted), call.dryRun), call);
+    return next(withMatchId(convertSelectors(defaulted)), call);
   };

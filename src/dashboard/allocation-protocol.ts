@@ -5,6 +5,8 @@ export interface DryRun {
   readonly yaml: string;
   readonly curl: string;
   readonly multiCluster: boolean;
+  /** The server on which the request's match ID is already running. The selectors then play no part. */
+  readonly runningOn?: string | undefined;
   /** The position of the selector that gives the server. Absent if none does. */
   readonly used?: number | undefined;
   /** Why the request cannot get its world. */

@@ -8,16 +8,22 @@ import { type GameServerAllocation, GameServerAllocationSpec } from "#api/alloca
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
+import { MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { apiVersionOf } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
-import { decodeYaml } from "#net/http/body-text.ts";
+import { decoding } from "#net/http/body-text.ts";
 import { withPlainMessage } from "#operations/allocation-failure.ts";
+import { previewRepeat } from "#rules/allocation/repeat.ts";
+import { withMatchId } from "#rules/allocation/request-match-id.ts";
+import { isNamedBy, namesOf } from "#rules/match/decide-match.ts";
+import { isInMatch } from "#rules/match/read.ts";
+import { yamlDocuments } from "#runtime/yaml/documents.ts";
 import type { Allocation, DryRun } from "./allocation-protocol.ts";
 import type { Backend } from "./options.ts";
-import { explainSelection } from "./selection.ts";
+import { explainSelection, type Selection } from "./selection.ts";
 import { toYaml } from "./server-views.ts";
 import { addressesOf, refOf } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
@@ -39,14 +45,24 @@ export async function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">,
   if (!servers.informer.synced)
     throw servers.error ?? statusError("ServiceUnavailable", "The game servers are still loading");
   const candidates = servers.in(namespace).toSorted(byName);
-  const { spec = {} } = convertSelectors(defaultAllocation(request, GATES));
-  const { selectors, used, eligibility, refusal } = explainSelection(spec, candidates, GATES, cache.eligibility());
+  const converted = withMatchId(convertSelectors(defaultAllocation(request, GATES)));
+  const { spec = {} } = converted;
+  const running = previewRepeat(converted, (query) =>
+    candidates
+      .filter(isInMatch)
+      .map((server) => ({ names: namesOf(server), server }))
+      .filter(({ names }) => isNamedBy(names, query)),
+  );
+  const { selectors, used, eligibility, refusal }: Selection = running
+    ? { selectors: [] }
+    : explainSelection(spec, candidates, GATES, cache.eligibility());
   const examples = (some: readonly GameServer[]): string[] =>
     some.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
   return {
     yaml: toYaml(request),
     curl: await curl(stringifyJson(allocatorRequest(request))),
     multiCluster: spec.multiClusterSetting?.enabled === true,
+    runningOn: running?.metadata.name,
     used,
     refusal,
     ...(eligibility?.rank === "LastResort" && { lastResort: eligibility.reason }),
@@ -96,9 +112,16 @@ function allocatorRequest(request: GameServerAllocation): object {
 function parseRequest(body: JsonObject): GameServerAllocation {
   const { group, kind } = GAMESERVERALLOCATIONS;
   const namespace = requireName("namespace", body.namespace);
-  const manifest = typeof body.manifest === "string" ? decodeYaml(Buffer.from(body.manifest)) : undefined;
+  const apiVersion = apiVersionOf(GAMESERVERALLOCATIONS);
+  const text = typeof body.manifest === "string" ? body.manifest : "";
+  const [manifest, ...others] = decoding("YAML", () =>
+    [...yamlDocuments(text, { version: "1.2", maxValues: MAX_OBJECT_VALUES })].filter((document) => document !== null),
+  );
+  if (others.length > 0) throw badRequest(`The request must be one YAML document, found ${others.length + 1}`);
   if (!isJsonObject(manifest) || (manifest.kind ?? kind) !== kind || !isJsonObject(manifest.spec))
     throw badRequest(`The request must be a ${kind} with a spec`);
+  if ((manifest.apiVersion ?? apiVersion) !== apiVersion)
+    throw badRequest(`apiVersion must be ${apiVersion}, found ${stringifyJson(manifest.apiVersion)}`);
   const { spec, metadata } = manifest;
   if (isJsonObject(metadata) && (metadata.namespace ?? namespace) !== namespace)
     throw badRequest(
@@ -110,12 +133,7 @@ function parseRequest(body: JsonObject): GameServerAllocation {
   ];
   const malformed = unknown ? `Unknown field "${unknown}"` : typeError(SPEC_SCHEMA, spec, "spec");
   if (malformed) throw badRequest(malformed);
-  const request = GAMESERVERALLOCATIONS.decode({
-    apiVersion: apiVersionOf(GAMESERVERALLOCATIONS),
-    kind,
-    metadata: { namespace },
-    spec,
-  });
+  const request = GAMESERVERALLOCATIONS.decode({ apiVersion, kind, metadata: { namespace }, spec });
   const errors = validateAllocation(defaultAllocation(request, GATES), GATES);
   if (errors.length > 0) throw withPlainMessage(invalidObject(group, kind, "", errors));
   return request;

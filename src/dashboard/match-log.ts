@@ -1,8 +1,8 @@
 /** The log of one match, without the lines of its server's other matches. */
 import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import { endedServer } from "./endings.ts";
+import { explain } from "./errors.ts";
 import type { MatchLog } from "./match-protocol.ts";
 import { findMatchRow } from "./match-views.ts";
 import type { Backend } from "./options.ts";
@@ -20,7 +20,7 @@ export async function readMatchLog(backend: Backend, body: JsonObject, signal: A
     const { record, ending } = endedServer(cache, match.server.uid) ?? {};
     const text = (record?.spec.onlyMatch && ending?.matchStart === match.startedAt && record.spec.output) || "";
     const rest = text ? "Its record has these last lines." : "Its server's page may have more.";
-    const cause = backend.isLocal && !match.matchId ? "only a match with an ID has its own log" : messageOf(error);
+    const cause = backend.isLocal && !match.matchId ? "only a match with an ID has its own log" : explain(error);
     return { text, problem: `Cannot show the log of this match: ${cause}. ${rest}` };
   }
 }

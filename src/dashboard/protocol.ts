@@ -127,7 +127,7 @@ export interface ServerRow extends Ref {
   readonly role?: "old" | "serving" | "aborted" | "blocked";
   readonly world?: string;
   readonly matchId?: string;
-  readonly players?: Pick<Usage, "count" | "capacity">;
+  readonly usage?: Pick<Usage, "name" | "count" | "capacity">;
   readonly matchStart?: number;
   readonly drain?: Drain;
   readonly restriction?: Restriction;

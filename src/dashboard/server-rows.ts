@@ -41,7 +41,7 @@ export function serverRows(
     ...basicRow(server),
     ...releaseOf(server),
     phase: phaseOf(server, eligibilityOf),
-    players: playersOf(server),
+    usage: mainUsageOf(server),
     matchStart: phaseOf(server) === "Allocated" ? readMatch(server).startedAt : undefined,
     drain: drainOf(server),
     restriction: restrictionOf(server, eligibilityOf),
@@ -90,9 +90,13 @@ const basicRow = (server: GameServer): ServerRow => ({
   ...shortNames(namesOf(server)),
 });
 
-/** From the list or counter named `players`, or else from player tracking. */
-function playersOf({ status }: GameServer): ServerRow["players"] {
-  const list = status?.lists?.players;
-  const players = list ? { ...list, count: list.values?.length } : (status?.counters?.players ?? status?.players);
-  return players ? { count: String(players.count ?? 0), capacity: String(players.capacity ?? 0) } : undefined;
+/** The players of a list, a counter or player tracking. Without those, the first list or counter, such as `rooms`. */
+function mainUsageOf({ status }: GameServer): ServerRow["usage"] {
+  const all = [
+    ...Object.entries(status?.lists ?? {}).map(([name, list]) => ({ name, ...list, count: list.values?.length })),
+    ...Object.entries(status?.counters ?? {}).map(([name, counter]) => ({ name, ...counter })),
+    ...(status?.players ? [{ name: "players", ...status.players }] : []),
+  ];
+  const main = all.find(({ name }) => name === "players") ?? all[0];
+  return main && { name: main.name, count: String(main.count ?? 0), capacity: String(main.capacity ?? 0) };
 }

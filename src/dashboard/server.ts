@@ -1,5 +1,5 @@
 /** The dashboard's HTTP server. It offers a fixed set of operations and never forwards a path to the cluster. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -9,7 +9,6 @@ import { checkJsonLimits, MAX_MESSAGE_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { badRequest, StatusError, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
-import { TransportError } from "#kube/transport/transport.ts";
 import { decoding } from "#net/http/body-text.ts";
 import { listen } from "#net/http/listen.ts";
 import { createTimedServer } from "#net/http/peer-timeouts.ts";
@@ -17,11 +16,11 @@ import { readBody } from "#net/http/read-body.ts";
 import { pageNotFound, respond } from "#net/http/respond.ts";
 import { StadionError } from "#operations/errors.ts";
 import { followStoreFailure } from "#operations/store-health.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import { Access, checkOrigin, SECURITY_HEADERS } from "./access.ts";
 import { ACTIONS } from "./actions.ts";
 import { dryRun } from "./allocations.ts";
 import { ClusterCaches } from "./cluster-cache.ts";
+import { explain, explainLostWrite } from "./errors.ts";
 import { readMatchLog } from "./match-log.ts";
 import type { Backend, DashboardOptions } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
@@ -45,6 +44,8 @@ export interface Dashboard extends AsyncDisposable {
 
 /** Rejects with the system's error if the port is unavailable. */
 export async function startDashboard(options: DashboardOptions): Promise<Dashboard> {
+  if (!existsSync(join(ASSET_FOLDER, "dashboard.html")))
+    throw new StadionError("Usage", 'the dashboard\'s page has not been built: run "npm run build" in the checkout');
   const asset = (name: string, type: string): BytesResponse => ok(type, readFileSync(join(ASSET_FOLDER, name)));
   const assets = new Map([
     ["GET /", asset("dashboard.html", "text/html")],
@@ -90,7 +91,7 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
     response.setHeaders(SECURITY_HEADERS).once("close", () => closed.abort());
     handle(request, closed.signal)
       .catch((error: unknown) => ({
-        ...json({ message: messageOf(error) }),
+        ...json({ message: explain(error) }),
         status: error instanceof StatusError ? error.status.code : error instanceof StadionError ? 409 : 502,
       }))
       .then((result) => respond(response, result))
@@ -124,14 +125,6 @@ async function readJson(request: IncomingMessage): Promise<JsonObject> {
   });
   if (!isJsonObject(body)) throw badRequest("The body must be a JSON object");
   return body;
-}
-
-function explainLostWrite(error: unknown): never {
-  if (!(error instanceof TransportError)) throw error;
-  throw statusError(
-    "ServiceUnavailable",
-    `The cluster did not respond (${error.message}). Check whether the change took effect before you retry.`,
-  );
 }
 
 /** Only the logs of game servers are offered, not those of any Pod that the user may read. */

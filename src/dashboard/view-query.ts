@@ -83,13 +83,15 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
   };
 }
 
-/** Searches the name, the labels as `key=value`, and `extra`. */
+/** Searches the name, the labels and `extra`. A word of the form `key=value` needs a label's whole value, but not its key's prefix. */
 export function matchesSearch(
   words: readonly string[],
   metadata: Pick<ObjectMeta, "name" | "labels">,
   extra: readonly (string | undefined)[] = [],
 ): boolean {
-  const labels = Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`);
-  const text = [metadata.name, ...labels, ...extra].join(" ").toLowerCase();
-  return words.every((word) => text.includes(word));
+  const labels = Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`.toLowerCase());
+  const text = [metadata.name, ...extra].join(" ").toLowerCase();
+  const isIn = (label: string, word: string): boolean =>
+    /.=./.test(word) ? label === word || label.endsWith(`/${word}`) : label.includes(word);
+  return words.every((word) => text.includes(word) || labels.some((label) => isIn(label, word)));
 }

@@ -17,11 +17,11 @@ import {
   type MatchRequest,
   MatchService,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isDerivedKey } from "#rules/allocation/key-chain.ts";
 import { isPosition } from "#rules/match/decide-match.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
 import { type Input, MAX_CHECKED, MAX_PAGE_SIZE, type Method, nameIn } from "./service.ts";
-import { isDerivedKey } from "./steps/decide-key-chain.ts";
 
 export const MAX_LABELS = 32;
 

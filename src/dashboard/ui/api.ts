@@ -69,16 +69,21 @@ export interface Live {
   readonly frame?: Frame;
   /** The `subjectOf` the route that the frame belongs to. */
   readonly subject?: string;
+  /** The `queryOf` that route. */
+  readonly query?: string;
   readonly error?: ApiError;
 }
 
 /** Stays the same while only filters change. */
 export const subjectOf = ({ view, namespace, name, uid }: Route): string => queryString({ view, namespace, name, uid });
 
+/** What the server is asked for. */
+export const queryOf = (route: Route): string => queryString({ ...route, tab: undefined });
+
 /** The latest frame. It is kept while the next view loads and while the server is unreachable. */
 export function useLive(route: Route): Live {
   const [live, setLive] = useState<Live>({});
-  const query = queryString({ ...route, tab: undefined });
+  const query = queryOf(route);
   const subject = subjectOf(route);
   useLayoutEffect(() => {
     const open = (): ((text: string) => void) => {
@@ -87,12 +92,17 @@ export function useLive(route: Route): Live {
         const events = (partial + text).split("\n\n");
         partial = events.pop() ?? "";
         const latest = events.at(-1);
-        if (latest) setLive({ subject, frame: JSON.parse(latest.slice("data: ".length)) });
+        if (latest) setLive({ subject, query, frame: JSON.parse(latest.slice("data: ".length)) });
       };
     };
     return follow(`view?${query}`, {
       open,
-      close: (error = new ApiError(0)) => setLive((last) => ({ ...last, error })),
+      close: (error = new ApiError(0)) =>
+        setLive(({ frame, ...last }) => ({
+          ...last,
+          error,
+          frame: frame && { ...frame, disconnected: error.message },
+        })),
     });
   }, [query, subject]);
   return live;

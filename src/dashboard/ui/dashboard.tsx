@@ -4,7 +4,7 @@ import { options, render, type VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
 import type { Frame } from "../protocol.ts";
-import { type Live, subjectOf, useLive } from "./api.ts";
+import { type Live, queryOf, subjectOf, useLive } from "./api.ts";
 import { Empty, Notice } from "./components/basics.tsx";
 import { Sidebar, Toolbar } from "./components/shell.tsx";
 import { AllocatePage } from "./pages/allocate.tsx";
@@ -16,6 +16,7 @@ import { OverviewPage } from "./pages/overview.tsx";
 import { ServerPage } from "./pages/server.tsx";
 import { ServersPage } from "./pages/servers.tsx";
 import { type Route, useRoute } from "./route.ts";
+import { useScroll } from "./scroll.ts";
 
 function App(): VNode {
   const route = useRoute();
@@ -23,23 +24,23 @@ function App(): VNode {
   const { frame, error } = live;
   const subject = subjectOf(route);
   const main = useRef<HTMLElement>(null);
-  const outage = error?.status === 0 ? error.message : frame?.disconnected;
+  const outage = error?.status === 0 ? error.message : !error && frame?.disconnected;
   useLayoutEffect(() => {
     const page = route.name ?? route.view.replace(/^./, (first) => first.toUpperCase());
     document.title = printable([page, frame?.cluster, "Stadion"].filter(Boolean).join(" · "));
   }, [subject, frame?.cluster]);
   useLayoutEffect(() => {
-    scrollTo(0, 0);
     if (frame && !document.activeElement?.closest(".toolbar")) main.current?.focus({ preventScroll: true });
   }, [subject]);
+  useScroll(route, subject, live.query === queryOf(route));
   return (
     <div class="app">
       <Sidebar route={route} onSkip={() => main.current?.focus()} />
       <Toolbar route={route} live={live} />
-      <main ref={main} tabIndex={-1}>
+      <main ref={main} tabIndex={-1} class={outage ? "stale" : undefined}>
         {outage && (
           <Notice tone="error">
-            <strong>Disconnected.</strong> {outage}. What you see may be out of date. Reconnecting…
+            <strong>Disconnected.</strong> {outage}. This is the last known state. Reconnecting…
           </Notice>
         )}
         {/* The overview begins with it anyway. */}

@@ -4,13 +4,13 @@ import { matchKeyOf, matchMetadata } from "../match/names.ts";
 import { fleetsNamedBy } from "./selectors.ts";
 
 /** Replaces `matchId` with the label, the annotation and the key that the clients send. The request must use `selectors`. */
-export function withMatchId(request: GameServerAllocation, isDryRun: boolean): GameServerAllocation {
+export function withMatchId(request: GameServerAllocation): GameServerAllocation {
   if (!request.spec?.matchId) return request;
   const { matchId, ...spec } = request.spec;
   const [fleet = "", other] = fleetsNamedBy(spec.selectors ?? []) ?? [];
   const key = matchKeyOf(request.metadata.namespace ?? "", other ? "" : fleet, matchId);
   const metadata = matchMetadata(spec.metadata?.labels, spec.metadata?.annotations, matchId);
   // Players may come back to a world, and a replay would not admit them again.
-  const needsKey = !spec.idempotencyKey && !spec.exclusiveKey && !isDryRun;
+  const needsKey = !spec.idempotencyKey && !spec.exclusiveKey;
   return { ...request, spec: { ...spec, ...(needsKey && { idempotencyKey: key }), metadata } };
 }

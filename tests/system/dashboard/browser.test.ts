@@ -77,7 +77,8 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
   test("scales a fleet with the keyboard", async () => {
     await link(page, "arena").press("Enter");
     await button(page, "Scale").press("Enter");
-    await page.getByLabel("Replicas").fill("2");
+    await page.getByLabel("Replicas").waitFor();
+    await page.keyboard.type("2");
     await page.keyboard.press("Enter");
     await shows(region(page, "Servers by node"), "2 Ready");
     await shows(region(page, "Counters and lists"), "2 of 8");
@@ -107,6 +108,26 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     if (onPath("curl")) await run("sh", ["-c", await copied("Copy as curl")]);
     else await button(page, "Allocate").click();
     await eventually(async () => expect(await allocated()).toMatchObject([{ metadata: spec.metadata }]));
+  });
+
+  test("keeps the YAML and the scroll position after Back, and names a selector that is not valid", async () => {
+    const text = await page.getByLabel("Request YAML").inputValue();
+    await page.setViewportSize({ width: 360, height: 400 });
+    await go("overview");
+    await region(page, "Fleets").waitFor();
+    await page.evaluate("scrollTo(0, 300)");
+    await go("allocate?namespace=default");
+    expect(await page.getByLabel("Request YAML").inputValue()).toBe(text);
+    expect(await page.evaluate("scrollY")).toBe(0);
+    await button(page, "Discard YAML edits").click();
+    await page.getByLabel("Label selector").fill("mode in");
+    await shows(region(page, "Dry run"), "Label selector of selectors[0]");
+    await page.goBack();
+    await eventually(async () => expect(await page.evaluate("scrollY")).toBe(300));
+    await page.setViewportSize({ width: 1280, height: 720 });
+    await go("matches?state=Failed");
+    await sees(/^Matches0 failed recently/);
+    await go("overview");
   });
 
   test("finds a server, and shows its address, timeline, live log, events and YAML as text", async () => {
@@ -267,6 +288,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await cluster.start("--no-quick-start");
     await apply(fleet("later", { replicas: 0 }));
     await link(page, "later").waitFor();
+    expect(await region(page, "Fleets").textContent()).not.toContain("Unknown");
     await page.getByRole("alert").waitFor({ state: "detached" });
   });
 
@@ -276,6 +298,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     dashboard.ctrlC();
     expect(await dashboard.ended).toMatchObject({ code: 0, err: "" });
     await shows(page.getByRole("alert"), "Disconnected");
+    await shows(region(page, "Fleets"), /laterUnknown/);
   });
 
   test("opens the browser, and offers no actions with --read-only", async () => {

@@ -8,7 +8,7 @@ import { statusError } from "#api/meta/status.ts";
 import type { DryRun } from "#dashboard/allocation-protocol.ts";
 import { MAX_DIFF_LINES } from "#dashboard/protocol.ts";
 import { pendingRequest } from "#rules/fleet/rollout.ts";
-import { withWorld } from "#rules/match/testing/world-fixture.ts";
+import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { autoscalerManifest } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
@@ -65,6 +65,11 @@ test("a dry run writes nothing to the cluster, and read-only mode rejects every 
     ["spec: {scheduling: Tight}", 422, "Tight"],
     ["{metadata: {namespace: other}, spec: {}}", 400, "metadata.namespace"],
     ["spec: [", 400, "YAML"],
+    ["{apiVersion: agones.dev/v1, spec: {}}", 400, "apiVersion must be allocation.agones.dev/v1"],
+    ["---\nspec: {}\n---\n", 200, "idle"],
+    ["spec: {}\n---\nspec: {}", 400, "one YAML document"],
+    ["spec: {selectors: [{}, {matchLabels: {a: 'b c'}}]}", 422, "spec.selectors[1]"],
+    [`spec: {matchId: ${"m".repeat(1025)}}`, 422, "spec.matchId"],
   ] as const)
     expect(await dryRun(manifest)).toEqual({ status, text: expect.stringContaining(message) });
   for (const action of [
@@ -304,7 +309,11 @@ test("marks leaving nodes, and the servers that are draining or being replaced",
   await expectFrame("view=fleet&namespace=default&name=arena", {
     view: { nodes: { items: [nodes[1], nodes[0], { name: "node-0" }] } },
   });
-  const busy = { drain: { kind: "Draining" }, players: { count: "2", capacity: "8" }, matchStart: Date.UTC(2029, 0) };
+  const busy = {
+    drain: { kind: "Draining" },
+    usage: { name: "players", count: "2", capacity: "8" },
+    matchStart: Date.UTC(2029, 0),
+  };
   await expectFrame("view=servers&state=Draining", {
     view: { servers: { items: [busy, { drain: { kind: "Replacing" } }] } },
   });
@@ -322,6 +331,33 @@ test("marks leaving nodes, and the servers that are draining or being replaced",
   await client.delete(GAMESERVERS, "default", "other");
   await expectFrame("view=servers&state=Ready", { view: { servers: { total: 1 } } });
   expect(await dryRun("[{}]")).toMatchObject({ lastResort: "node is leaving", selectors: [{ examples: ["idle"] }] });
+});
+
+test("a dry run with a running match's ID names its server", async () => {
+  const { client, call, expectFrame, writes } = await setUp();
+  const busy = await client.create(GAMESERVERS, storedServer({ name: "busy" }, { state: "Allocated" }));
+  await client.update(GAMESERVERS, withMatchId(busy, "m", false));
+  await client.create(GAMESERVERS, storedServer({ name: "idle" }));
+  await expectFrame("view=servers", { view: { servers: { total: 2 } } });
+  const dryRun = async (spec: string): Promise<DryRun> =>
+    JSON.parse((await call("/api/dry-run", { namespace: "default", manifest: `spec: {${spec}}` })).text);
+  expect(await dryRun("matchId: m")).toMatchObject({ runningOn: "busy", selectors: [] });
+  for (const spec of ["matchId: other", "matchId: m, excludeServers: [busy]"])
+    expect(await dryRun(spec)).toMatchObject({ selectors: [{ examples: ["idle"] }] });
+  expect(writes()).toEqual([]);
+});
+
+test("a search for key=value needs the label's whole value, and a server's row counts its rooms", async () => {
+  const { client, expectFrame } = await setUp();
+  const lists = { rooms: { capacity: 50n, values: ["r1", "r2"] } };
+  for (const mode of ["ranked", "ranked-duo"])
+    await client.create(GAMESERVERS, storedServer({ name: mode, labels: { "example.com/mode": mode } }, { lists }));
+  const usage = { name: "rooms", count: "2", capacity: "50" };
+  const finds = (q: string, ...names: string[]) =>
+    expectFrame(`view=servers&q=${q}`, { view: { servers: { items: names.map((name) => ({ name, usage })) } } });
+  await finds("mode=", "ranked", "ranked-duo");
+  await finds("mode=ranked", "ranked");
+  await finds("example.com/mode=Ranked-duo", "ranked-duo");
 });
 
 test("a dry run follows the rules of seats and named worlds", async () => {

@@ -31,6 +31,27 @@ test("a repeat of a replacement does not restart its ended match", async () => {
   expect(await allocate(request)).toMatchObject({ gameServerName, ended: true });
 });
 
+test("a dry run gets the current server of a running match, and changes nothing", async () => {
+  const { allocate, call, requests, world } = await openMatches("a", "b", "c");
+  const preview = async (spec: object) => {
+    await world.settle();
+    const before = requests.length;
+    const { gameServerName, replayed } = await allocate(spec, { dryRun: true });
+    expect(requests.slice(before)).toEqual([]);
+    return replayed ? gameServerName : "an idle server";
+  };
+  const { gameServerName: first } = await allocate(match);
+  const replacing = { ...match, excludeServers: [first] };
+  expect(await preview(match)).toBe(first);
+  for (const other of [replacing, { matchId: "other" }, { ...match, idempotencyKey: "0".repeat(32) }])
+    expect(await preview(other)).toBe("an idle server");
+  const { gameServerName: second } = await allocate(replacing);
+  const fromClient = { ...replacing, idempotencyKey: matchKeyOf("default", "arena", `m\n${first}\n0`) };
+  for (const repeat of [match, replacing, fromClient]) expect(await preview(repeat)).toBe(second);
+  await call("endMatch", match);
+  expect(await preview(match)).toBe("an idle server");
+});
+
 test("a normal match takes one request for its server", async () => {
   const { allocate, requests } = await openMatches("a");
   await allocate(match);
@@ -88,6 +109,8 @@ test.for([undefined, true, false])(
     await allocate(request);
     const selectors = [{ gameServerState: "Allocated" as const, matchLabels: { match: "m" } }];
     expect(JSON.stringify((await allocate({ selectors }, { dryRun: true })).metadata)).not.toContain("secret");
+    expect(JSON.stringify((await allocate(request, { dryRun: true })).metadata)).not.toContain("secret");
+    await expect(allocate(match, { dryRun: true })).rejects.toThrow("KEY_REUSED");
     for (const { metadata } of (await client.list(ALLOCATIONKEYS)).items)
       await client.delete(ALLOCATIONKEYS, "default", metadata.name ?? "");
     await expect(allocate(match)).rejects.toThrow("KEY_REUSED");

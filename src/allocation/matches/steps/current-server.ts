@@ -2,6 +2,7 @@
 
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXCLUDED_SERVERS } from "#api/allocation/limits.ts";
+import { chainsOf, type KeyChain, type Link } from "#rules/allocation/key-chain.ts";
 import { searchOf } from "#rules/allocation/named-match.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
 import { isDelivered, isReplacedBy } from "#rules/match/marks.ts";
@@ -13,7 +14,6 @@ import { type Allocate, type Outcome, refused, type Step } from "../../outcome.t
 import { hasForwardedLabel } from "../../protocol/forwarded-request.ts";
 import type { FindPlaces } from "../clusters/places.ts";
 import { refusal } from "../service.ts";
-import { chainsOf, type KeyChain, type Link } from "./decide-key-chain.ts";
 import {
   decideConfirmed,
   decideCurrent,

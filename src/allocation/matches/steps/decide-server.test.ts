@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KeyChain } from "./decide-key-chain.ts";
+import { KeyChain } from "#rules/allocation/key-chain.ts";
 import { decideConfirmed, decideCurrent, decideKeyWithoutServer, type Server, type Snapshot } from "./decide-server.ts";
 
 const chain = new KeyChain("default", "arena", "m");

@@ -1,5 +1,5 @@
 /** Chooses the server and the idempotency key for a request with a match ID. */
-import type { KeyChain, Link } from "./decide-key-chain.ts";
+import type { KeyChain, Link } from "#rules/allocation/key-chain.ts";
 
 export interface Server extends Link {
   /** `Running`, `Replaced` or `Ended`. */

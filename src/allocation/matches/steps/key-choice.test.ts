@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXCLUDED_SERVERS } from "#api/allocation/limits.ts";
+import { KeyChain } from "#rules/allocation/key-chain.ts";
 import { withMatchId } from "#rules/allocation/request-match-id.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
 import { MATCH_LABEL } from "#rules/match/names.ts";
@@ -23,7 +24,6 @@ import { type Allocate, allocated, refused } from "../../outcome.ts";
 import type { FindPlaces } from "../clusters/places.ts";
 import { refusal } from "../service.ts";
 import { currentServer } from "./current-server.ts";
-import { KeyChain } from "./decide-key-chain.ts";
 
 const chain = new KeyChain("default", "arena", "m");
 const FIRST = chain.first;
@@ -80,7 +80,7 @@ async function allocate(
     return allocated({ ...request, status: { state: "Allocated", gameServerName, source: "us", metadata, ...result } });
   };
   const given = requestOf({ matchId: "m", multiClusterSetting: { enabled: true }, ...spec });
-  const request = withMatchId({ ...given, metadata: { namespace: "default" } }, false);
+  const request = withMatchId({ ...given, metadata: { namespace: "default" } });
   const placesOf: FindPlaces = async (_, { caller }) =>
     places.filter(({ namespace }) => caller.namespaces?.includes(namespace) ?? true);
   const running = currentServer(placesOf)(request, callFor(request, clock, options), next).then((outcome) =>
@@ -388,7 +388,7 @@ describe("a server that no cache shows", () => {
 
   test("is found through its key if the policies cannot be read", async () => {
     const clock = new FakeClock();
-    const request = withMatchId({ ...requestOf({ matchId: "m" }), metadata: { namespace: "default" } }, false);
+    const request = withMatchId({ ...requestOf({ matchId: "m" }), metadata: { namespace: "default" } });
     const step = currentServer(() => Promise.reject(new Error("the API server is slow")));
     const outcome = await step(request, callFor(request, clock), async (sent) => allocatedAs(sent, "a"));
     expect(outcome).toMatchObject({ response: { spec: { idempotencyKey: FIRST }, status: { gameServerName: "a" } } });

@@ -88,7 +88,14 @@ export const ScaleFleet = ({
   >
     <label class="field">
       Replicas
-      <input name="replicas" type="number" min={0} required defaultValue={String(desired)} />
+      <input
+        name="replicas"
+        type="number"
+        min={0}
+        required
+        defaultValue={String(desired)}
+        onFocus={(event) => event.currentTarget.select()}
+      />
     </label>
     <p class="muted">Scaling down never removes Allocated or Reserved servers.</p>
     {autoscaler && (

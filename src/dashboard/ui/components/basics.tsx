@@ -106,7 +106,7 @@ export interface Column<Row> {
 
 interface TableProps<Row> {
   readonly label: string;
-  readonly kind?: "short" | "matches";
+  readonly kind?: "short";
   readonly rows: readonly Row[];
   readonly columns: readonly (Column<Row> | false)[];
 }

@@ -33,7 +33,7 @@ export function manifestOf({
   parameters,
 }: RequestForm): string {
   if (!/^\d{0,9}$/.test(loadSeconds)) throw new Error(`Seconds to load must be a whole number, found "${loadSeconds}"`);
-  const added = parseLabelSelector(labels).map(({ key, operator, values }) => {
+  const added = parseField("Labels to add", labels).map(({ key, operator, values }) => {
     if (operator !== "In" || values.length !== 1)
       throw new Error(`Labels to add must be key=value pairs, found "${labels}"`);
     return [key, values[0]];
@@ -47,9 +47,20 @@ export function manifestOf({
   return JSON.stringify({ spec: { selectors: selectors.map(selectorOf), scheduling, metadata, ...match } });
 }
 
-function selectorOf({ fleet, state = "Ready", labels = "", counter, list, available = "" }: SelectorForm): object {
+function parseField(field: string, text: string): ReturnType<typeof parseLabelSelector> {
+  try {
+    return parseLabelSelector(text);
+  } catch (cause) {
+    throw new Error(`${field} is not valid: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function selectorOf(
+  { fleet, state = "Ready", labels = "", counter, list, available = "" }: SelectorForm,
+  index: number,
+): object {
   if (!/^\d{0,15}$/.test(available)) throw new Error(`Min. available must be a whole number, found "${available}"`);
-  const expressions = parseLabelSelector(labels);
+  const expressions = parseField(`Label selector of selectors[${index}]`, labels);
   const bounds = { minAvailable: Number(available || 1) };
   return {
     ...(fleet && { matchLabels: { [FLEET_LABEL]: fleet } }),

@@ -5,6 +5,7 @@ import {
   type Counts,
   type EventRow,
   type FleetRow,
+  type Frame,
   type Page,
   PHASES,
   type Phase,
@@ -28,12 +29,15 @@ const FLEET_TONES: Partial<Record<FleetRow["status"], Tone>> = {
   Warning: "warning",
 };
 
-export const FleetBadge = ({ fleet: { status, cause } }: { fleet: FleetRow }): VNode => (
-  <span class="row tight">
-    {cause && <Badge tone="error">{CAUSE_NAMES[cause]}</Badge>}
-    {!(cause && status === "Warning") && <Badge tone={FLEET_TONES[status] ?? "info"}>{status}</Badge>}
-  </span>
-);
+export const FleetBadge = ({ fleet: { status, cause }, frame }: { fleet: FleetRow; frame: Frame }): VNode =>
+  frame.disconnected ? (
+    <Badge tone="info">Unknown</Badge>
+  ) : (
+    <span class="row tight">
+      {cause && <Badge tone="error">{CAUSE_NAMES[cause]}</Badge>}
+      {!(cause && status === "Warning") && <Badge tone={FLEET_TONES[status] ?? "info"}>{status}</Badge>}
+    </span>
+  );
 
 export const Image = ({ image }: { image: string }): VNode => <code title={image}>{image.split("/").at(-1)}</code>;
 

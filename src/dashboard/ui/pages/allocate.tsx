@@ -27,10 +27,23 @@ async function send<T>(path: string, namespace: string, request: RequestForm | s
   }
 }
 
+/** The YAML text, which lasts as long as the browser tab. A link for another fleet starts with the form instead. */
+function useDraft(fleet: string | undefined): [string | undefined, (text: string | undefined) => void] {
+  const [text, setText] = useState<string | undefined>(() => {
+    const draft = JSON.parse(sessionStorage.getItem("request") ?? "{}");
+    return !fleet || draft.fleet === fleet ? draft.text : undefined;
+  });
+  const save = (changed: string | undefined): void => {
+    setText(changed);
+    sessionStorage.setItem("request", JSON.stringify({ fleet, text: changed }));
+  };
+  return [text, save];
+}
+
 export function AllocatePage({ view, frame, route }: PageProps<AllocateView>): VNode {
   const { namespace, fleets, fallbacks } = view;
   const [form, setForm] = useState<RequestForm>({ selectors: [{ fleet: route.fleet ?? fleets[0] }] });
-  const [yaml, setYaml] = useState<string>();
+  const [yaml, setYaml] = useDraft(route.fleet);
   const [preview, setPreview] = useState<Result<DryRun> & { request?: RequestForm | string; time?: number }>({});
   const [outcome, setOutcome] = useState<Result<Allocation> & { busy?: boolean }>({});
   const request = yaml ?? form;
@@ -153,7 +166,7 @@ function Outcome({
 
 function Explanation({
   namespace,
-  dryRun: { selectors, multiCluster, lastResort, used, refusal },
+  dryRun: { selectors, multiCluster, lastResort, runningOn, used, refusal },
 }: {
   namespace: string;
   dryRun: DryRun;
@@ -171,7 +184,15 @@ function Explanation({
   );
   return (
     <>
-      {used === undefined && <Notice tone="warning">No server matches this request{refusal && `: ${refusal}`}.</Notice>}
+      {runningOn && (
+        <Notice tone="info">
+          This match is already on <a href={serverHref({ namespace, name: runningOn })}>{runningOn}</a>, so the request
+          would get no new server.
+        </Notice>
+      )}
+      {!runningOn && used === undefined && (
+        <Notice tone="warning">No server matches this request{refusal && `: ${refusal}`}.</Notice>
+      )}
       {lastResort && <Notice tone="warning">The request would get a last resort: {lastResort}.</Notice>}
       {multiCluster && <Notice tone="info">The dry run covers only this cluster.</Notice>}
       {[...selectors.entries()].map(([index, { candidates, clauses, matched, examples }]) => {

@@ -30,7 +30,7 @@ export function FleetPage({ view, frame }: PageProps<FleetView>): VNode {
     <>
       <PageHeader
         title={name}
-        badge={<FleetBadge fleet={fleet} />}
+        badge={<FleetBadge fleet={fleet} frame={frame} />}
         subtitle={`Fleet in ${namespace} · ${formatNumber(fleet.desired)} desired · ${view.scheduling} scheduling`}
       >
         {!readOnly && (

@@ -85,7 +85,7 @@ export function FleetTable({
         columns={[
           { title: "Name", cell: (fleet) => <a href={fleetHref(fleet)}>{fleet.name}</a> },
           showsNamespaces(frame) && { title: "Namespace", cell: (fleet) => fleet.namespace },
-          { title: "Status", class: "wide", cell: (fleet) => <FleetBadge fleet={fleet} /> },
+          { title: "Status", class: "wide", cell: (fleet) => <FleetBadge fleet={fleet} frame={frame} /> },
           ...MAIN_PHASES.map(
             (phase): Column<FleetRow> => ({
               title: phase,

@@ -66,12 +66,15 @@ const COLUMNS: readonly Column<MatchRow>[] = [
 ];
 
 export function MatchesPage({ view: { matches, running }, frame, route }: PageProps<MatchesView>): VNode {
+  // The view counts only the matches of the selected tab.
+  const counts = [
+    (!route.state || route.state === "Running") && `${formatNumber(running)} running`,
+    route.state !== "Running" &&
+      `${formatNumber(matches.total - running)} ${route.state === "Failed" ? "failed" : "ended"} recently`,
+  ];
   return (
     <>
-      <PageHeader
-        title="Matches"
-        subtitle={`${formatNumber(running)} running · ${formatNumber(matches.total - running)} ended recently`}
-      />
+      <PageHeader title="Matches" subtitle={counts.filter(Boolean).join(" · ")} />
       <div class="card">
         <nav class="tabs" aria-label="State">
           {[undefined, ...MATCH_FILTERS].map((state) => (
@@ -83,7 +86,6 @@ export function MatchesPage({ view: { matches, running }, frame, route }: PagePr
         {matches.total > 0 ? (
           <Table<MatchRow>
             label="matches"
-            kind="matches"
             rows={matches.items}
             columns={[
               ...COLUMNS,

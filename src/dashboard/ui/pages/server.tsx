@@ -157,16 +157,10 @@ function Timeline({
       <ol class="body timeline">
         {steps.map(({ state, phase, matchId, time }, index) => (
           <li key={state + time}>
-            <Mark phase={phase}>
-              {state}
-              {matchId && (
-                <span class="names muted" title={matchId}>
-                  {matchId}
-                </span>
-              )}
-            </Mark>
+            <Mark phase={phase}>{state}</Mark>
             <span class="muted">{time === undefined ? "before the dashboard started" : formatTime(time)}</span>
             {time !== undefined && <span class="number">{duration(time, steps[index + 1]?.time)}</span>}
+            {matchId && <span class="names muted">{matchId}</span>}
           </li>
         ))}
       </ol>

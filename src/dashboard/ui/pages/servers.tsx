@@ -31,10 +31,17 @@ import { fleetHref, hrefWith, serverHref } from "../route.ts";
 const RUNNING_COLUMNS: readonly Column<ServerRow>[] = [
   { title: "Version", cell: (server) => <Version {...server} /> },
   {
-    title: "Players",
+    title: "Usage",
     class: "number",
-    cell: ({ players }) =>
-      players ? `${formatNumber(BigInt(players.count))} / ${formatNumber(BigInt(players.capacity))}` : "–",
+    cell: ({ usage }) =>
+      usage ? (
+        <>
+          {formatNumber(BigInt(usage.count))} / {formatNumber(BigInt(usage.capacity))}{" "}
+          <div class="names muted">{usage.name}</div>
+        </>
+      ) : (
+        "–"
+      ),
   },
   { title: "Match", class: "number", cell: ({ matchStart }) => (matchStart ? <Age time={matchStart} /> : "–") },
   { title: "Address", minor: true, cell: ({ addresses }) => <code>{addresses[0]?.address ?? "–"}</code> },

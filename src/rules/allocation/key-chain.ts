@@ -1,8 +1,8 @@
 /** The idempotency keys of a match's successive servers. Released clients derive the same ones, so they must never change. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { order } from "#api/meta/object-order.ts";
-import { fleetsNamedBy } from "#rules/allocation/selectors.ts";
-import { matchIdIn, matchKeyOf } from "#rules/match/names.ts";
+import { matchIdIn, matchKeyOf } from "../match/names.ts";
+import { fleetsNamedBy } from "./selectors.ts";
 
 /** A server of the match, and the idempotency key that took it. */
 export interface Link {
