@@ -156,3 +156,12 @@ export function loopDelayMetric(registry: Registry): (seconds: number) => void {
   });
   return (seconds) => gauge.set(seconds);
 }
+
+/** Lets the alert rules tell one host from Kubernetes, whatever labels the scrape job adds. */
+export function localClusterMetric(registry: Registry): void {
+  new Gauge({
+    name: "stadion_local_cluster",
+    help: "1 on a local cluster. Kubernetes has no such series",
+    registers: [registry],
+  }).set(1);
+}

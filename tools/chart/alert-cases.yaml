@@ -168,3 +168,99 @@ tests:
       - expr: count by (name) (ALERTS{alertname="StadionAutoscalerAtMaximum", alertstate="firing"})
         eval_time: 12m
         exp_samples: [{ labels: '{name="slots"}', value: 1 }, { labels: '{name="servers"}', value: 1 }]
+  - name: one host runs a world, and later refuses a player
+    input_series:
+      - { series: 'up{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: 'stadion_local_cluster{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: "agones_nodes_count", values: 1+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="ready"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="allocated"}', values: 1+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="desired"}', values: 1+0x40 }
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 1+0x40 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+0x40 }
+      - { series: 'stadion_allocation_calls_total{result="NoServer"}', values: 0+0x9 1+0x30 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="StadionAllocationsFailing"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: on one host, a fleet's server does not start
+    input_series:
+      - { series: 'up{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: 'stadion_local_cluster{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: "agones_nodes_count", values: 1+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="ready"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="allocated"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="desired"}', values: 1+0x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="StadionFleetExhausted"}', value: 1 }
+  - name: on one host, a match fails
+    input_series:
+      - { series: 'up{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: 'stadion_local_cluster{job="stadion", instance="host"}', values: 1+0x40 }
+      - { series: "agones_nodes_count", values: 1+0x40 }
+      - { series: 'stadion_last_failed_match_timestamp_seconds{fleet_name="world"}', values: _ _ _ _ _ 290+0x30 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="StadionMatchFailed"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples: []
+  - name: one host is stopped
+    input_series:
+      - { series: 'up{job="stadion", instance="host"}', values: 1 1 0+0x38 }
+      - { series: 'stadion_local_cluster{job="stadion", instance="host"}', values: 1 1 stale }
+      - { series: "agones_nodes_count", values: 1 1 stale }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="StadionNoActiveController"}', value: 1 }
+  - name: on Kubernetes, one crash and one refusal raise nothing
+    input_series:
+      - { series: 'up{agones_dev_role="extensions"}', values: 1+0x40 }
+      - { series: "agones_nodes_count", values: 1+0x40 }
+      - { series: 'stadion_last_failed_match_timestamp_seconds{fleet_name="world"}', values: _ _ _ _ _ 290+0x30 }
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 1+0x40 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+0x40 }
+      - { series: 'stadion_allocation_calls_total{result="NoServer"}', values: 0+0x9 1+0x30 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 17m
+        exp_samples: []
+  - name: on Kubernetes, the extensions are missing and a fleet is all in use
+    input_series:
+      - { series: 'up{agones_dev_role="controller"}', values: 1+0x40 }
+      - { series: "agones_nodes_count", values: 1+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="ready"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="allocated"}', values: 1+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="world", type="desired"}', values: 1+0x40 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="StadionExtensionsDown"}', value: 1 }
+          - { labels: '{alertname="StadionFleetExhausted"}', value: 1 }

@@ -65,7 +65,7 @@ function start(...existing: GameServer[]) {
   endings.onEnding((each) => ended.push(each));
   const registry = new Registry();
   const series = new FleetSeries({ ...informers, clock } as never);
-  endingMetrics(registry, { endings }, series);
+  endingMetrics(registry, { endings, clock }, series);
   for (const each of existing) servers.put(each);
   const stop = new AbortController();
   void endings.run(stop.signal);
@@ -177,6 +177,24 @@ test("10,000 crashes give 10,000 log lines and one metric series, which expires 
   await clock.advance(600_000);
   prune();
   expect(await series()).toEqual([]);
+});
+
+test("the time of a fleet's last failed match ignores completed matches and failed starts", async () => {
+  const { clock, servers, pods, registry, add } = start();
+  const end = async (name: string, from: GameServerState, exitCode: number) => {
+    await clock.advance(60_000);
+    add(name, from);
+    pods.put(pod(name, exited(exitCode)));
+    servers.put(server(name, exitCode ? "Unhealthy" : "Shutdown"));
+    pods.remove(name);
+    servers.remove(name);
+  };
+  await end("crashed", "Allocated", 1);
+  const value = clock.now() / 1000;
+  await end("completed", "Allocated", 0);
+  await end("starting", "Scheduled", 1);
+  const metric = await registry.getSingleMetric("stadion_last_failed_match_timestamp_seconds")?.get();
+  expect(metric?.values).toMatchObject([{ value }]);
 });
 
 test("a failed match is reported with its fleet's running and recent matches", async () => {

@@ -1,14 +1,16 @@
-import { Counter, type Registry } from "prom-client";
-import { END_REASONS } from "#api/endings/end-reason.ts";
+import { Counter, Gauge, type Registry } from "prom-client";
+import { END_REASONS, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { Clock } from "#runtime/clock.ts";
 import { type FleetSeries, NO_FLEET } from "./fleet-series.ts";
 
 export interface EndingMetricsSources {
   readonly endings?: Pick<EndingTracker, "onEnding">;
+  readonly clock: Clock;
 }
 
-/** Counts ended servers by reason, and failed stops. */
-export function endingMetrics(registry: Registry, { endings }: EndingMetricsSources, series: FleetSeries): void {
+/** Counts ended servers by reason, and failed stops. It also notes when a match last failed. */
+export function endingMetrics(registry: Registry, { endings, clock }: EndingMetricsSources, series: FleetSeries): void {
   const counter = new Counter({
     name: "stadion_gameserver_endings_total",
     help: "Game servers that have ended, by reason and by whether they were in a match",
@@ -21,10 +23,19 @@ export function endingMetrics(registry: Registry, { endings }: EndingMetricsSour
     labelNames: ["fleet_name", "namespace", "failure"],
     registers: [registry],
   });
-  endings?.onEnding(({ namespace, ending: { fleetName, reason, inMatch, stopFailure } }) => {
+  // Prometheus counts no increase for a series' first sample, so an alert on the counter would miss the first failure.
+  const lastFailure = new Gauge({
+    name: "stadion_last_failed_match_timestamp_seconds",
+    help: "When the controller last saw a match of the fleet fail",
+    labelNames: ["fleet_name", "namespace"],
+    registers: [registry],
+  });
+  endings?.onEnding(({ namespace, ending }) => {
+    const { fleetName, reason, inMatch, stopFailure } = ending;
     const { outcome } = END_REASONS[reason];
     const fleet = { fleet_name: fleetName ?? NO_FLEET, namespace };
     series.of(counter, { ...fleet, reason, outcome, in_match: String(inMatch) }).inc();
+    if (isFailedMatch(ending)) series.of(lastFailure, fleet).set(clock.now() / 1000);
     if (stopFailure) series.of(failedStops, { ...fleet, failure: stopFailure }).inc();
   });
 }

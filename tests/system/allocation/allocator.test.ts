@@ -73,6 +73,7 @@ test("stadion start serves the allocator and metrics, and returns 403 for a fore
   expect(metrics.match(/^agones_gameserver_allocations_duration_seconds_count/gm)).toHaveLength(1);
   expect(metrics).toMatch(/^agones_gameserver_allocations_duration_seconds_count.*status="Allocated".* 2$/m);
   expect(metrics).toMatch(/^agones_gameservers_count.*type="Allocated"/m);
+  expect(metrics).toMatch(/^stadion_local_cluster 1$/m);
   for (const url of [allocatorUrl, metricsUrl]) {
     expect(cluster.supervisor.out).toContain(url);
     expect((await fetch(url, { headers: { origin: "https://example.com" } })).status).toBe(403);

@@ -10,7 +10,10 @@ groups:
         annotations:
           summary: No controller is active, so fleets are not replenished.
       - alert: StadionExtensionsDown
-        expr: absent(up{agones_dev_role="extensions"} == 1)
+        # A local cluster has no such Pod. While it is stopped, its target remains, but reports nothing.
+        expr: >-
+          absent(up{agones_dev_role="extensions"} == 1)
+          unless on () (up and on (job, instance) last_over_time(stadion_local_cluster[1d]))
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -36,10 +39,15 @@ groups:
           summary: The health check {{ $labels.check }} is failing on {{ $labels.instance }}.
       - alert: StadionFleetExhausted
         # With a Counter or List policy, a fleet needs no Ready server while its Allocated ones hold the buffer.
+        # On one host, it is normal for a whole fleet to be in use, as with one world. Refusals have an alert of their own.
         expr: >-
           max by (namespace, name) (agones_fleets_replicas_count{type="ready"}) == 0
           and max by (namespace, name) (agones_fleets_replicas_count{type="desired"}) > 0
           unless max by (namespace, name) (stadion_fleet_joinable_slots >= stadion_fleet_buffer_slots) > 0
+          unless (
+          sum by (namespace, name) (agones_fleets_replicas_count{type=~"allocated|reserved"})
+          >= max by (namespace, name) (agones_fleets_replicas_count{type="desired"})
+          and on () stadion_local_cluster)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -75,11 +83,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Game servers of {{ $labels.namespace }}/{{ $labels.fleet_name }} keep failing.
+      - alert: StadionMatchFailed
+        # Only on one host. A Kubernetes cluster has too many matches to report each.
+        expr: time() - stadion_last_failed_match_timestamp_seconds < 600 and on () stadion_local_cluster
+        labels: {severity: warning}
+        annotations:
+          summary: A match of {{ $labels.namespace }}/{{ $labels.fleet_name }} has failed.
       - alert: StadionAllocationsFailing
+        # One host may get a call only every few minutes, so it also has a longer window.
         expr: >-
           sum(rate(stadion_allocation_calls_total{result="Served"}[5m])) < 0.95 * (
           sum(rate(stadion_allocation_calls_total{result!~"NoRoom|PassedOn|Retried"}[5m]))
           - sum(rate(stadion_allocation_calls_total{result="Retried"}[5m])))
+          or sum(rate(stadion_allocation_calls_total{result="Served"}[15m])) < 0.95 * (
+          sum(rate(stadion_allocation_calls_total{result!~"NoRoom|PassedOn|Retried"}[15m]))
+          - sum(rate(stadion_allocation_calls_total{result="Retried"}[15m])))
+          and on () stadion_local_cluster
         for: 5m
         labels: {severity: critical}
         annotations:
