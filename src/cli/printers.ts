@@ -38,10 +38,10 @@ export function writeResult(terminal: Terminal, output: Output, text: string): v
 }
 
 /** Prints the header only once. */
-function rowPrinter({ output, allNamespaces }: ShowOptions): Printer {
+function rowPrinter({ output, allNamespaces, headers }: ShowOptions): Printer {
   const style = { wide: output === "wide", namespaces: allNamespaces === true };
   const write = columnWriter();
-  let headed = false;
+  let headed = headers === false;
   let known: readonly Column[] = [];
   return async (response) => {
     const { head, rows, columns } = serverTable(response, { ...style, known });
@@ -69,6 +69,8 @@ export interface ShowOptions {
   readonly allNamespaces?: boolean;
   readonly selector?: string;
   readonly output: Output;
+  /** False with `--no-headers`. */
+  readonly headers?: boolean;
 }
 
 export function addShowOptions(command: Command, session: Session): Command {
@@ -76,5 +78,6 @@ export function addShowOptions(command: Command, session: Session): Command {
     .addOption(session.namespaceOption())
     .option("-A, --all-namespaces", "list objects in all namespaces")
     .option("-l, --selector <labels>", "label selector, such as agones.dev/fleet=arena")
+    .option("--no-headers", "print a table without its header")
     .addOption(session.templateOption());
 }

@@ -27,6 +27,12 @@ test.each([
   expect(await ask(command)).toEqual({ problem: expect.not.stringContaining("\n"), isBroken: false });
 });
 
+test("the problem has the start and the end of a long output", async () => {
+  const { problem } = (await ask("{ echo Traceback; seq 100000; echo TimeoutError; } >&2; exit 1")) as NoAnswer;
+  expect(problem).toMatch(/Traceback.*….*TimeoutError/);
+  expect(problem.length).toBeLessThan(1000);
+});
+
 test.each(["no-such-program", "/etc/passwd"])("`%s` cannot run, and the problem names it", async (command) => {
   expect(await ask(command)).toEqual({ problem: expect.stringContaining(command), isBroken: true });
 });

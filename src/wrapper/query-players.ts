@@ -6,7 +6,8 @@ import { childrenOf } from "#runtime/games/process-tree.ts";
 import { killTree, sendSignal } from "#runtime/processes.ts";
 
 const QUERY_TIMEOUT_MS = 5_000;
-const MAX_OUTPUT_CHARS = 200;
+/** How much is kept from each end of a long output. Some programs print their error first, and others last. */
+const KEPT_CHARS = 200;
 /** A shell's codes for a program that it cannot start. */
 const CANNOT_START = [126, 127];
 /** How deeply a command's processes can be nested, and still leave no zombie after a timeout. */
@@ -41,11 +42,11 @@ export async function queryPlayers(
     child = spawn(command, { shell: true, stdio: ["ignore", "pipe", "pipe"], detached: !isWindows, windowsHide: true });
     for (const name of ["stdout", "stderr"] as const)
       child[name]?.setEncoding("utf8").on("data", (text: string) => {
-        output[name] = (output[name] + text).slice(0, MAX_OUTPUT_CHARS);
+        output[name] = withoutMiddle(output[name] + text);
       });
     const [code, killer] = await once(child, "close", { signal: waiting.signal });
     const { stdout, stderr } = output;
-    if (code === 0 && stdout.length < MAX_OUTPUT_CHARS && /^\s*\d{1,9}\s*$/.test(stdout)) return Number(stdout);
+    if (code === 0 && /^\s*\d{1,9}\s*$/.test(stdout)) return Number(stdout);
     const printed = [stderr.trim(), stdout.trim()].filter(Boolean).map((text) => JSON.stringify(text));
     const ending = killer ? `was killed by ${killer}` : `exited with code ${code}`;
     return {
@@ -64,6 +65,9 @@ export async function queryPlayers(
     for (const pipe of child?.stdio ?? []) pipe?.destroy();
   }
 }
+
+const withoutMiddle = (text: string): string =>
+  text.length > 2 * KEPT_CHARS ? `${text.slice(0, KEPT_CHARS)}…${text.slice(-KEPT_CHARS)}` : text;
 
 const isRunning = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode === null && signalCode === null;
 

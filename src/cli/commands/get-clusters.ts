@@ -7,7 +7,7 @@ import { CLUSTERHEALTHREPORTS } from "#api/multicluster/health-report.ts";
 import { type ClusterSummary, summarizeClusters } from "#operations/clusters.ts";
 import { StadionError } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { isTable, oneLine, textTable } from "../output.ts";
+import { columnWriter, isTable, oneLine, textTable } from "../output.ts";
 import { printerFor, type ShowOptions, writeResult } from "../printers.ts";
 import type { Session } from "../session.ts";
 
@@ -42,7 +42,11 @@ export async function getClusters(session: Session, names: readonly string[], op
     throw new StadionError("Refused", `no GameServerAllocationPolicy named ${missing.join(" or ")}${where}`);
 }
 
-function tableOf(clusters: readonly ClusterSummary[], { allNamespaces, output }: ShowOptions, now: number): string {
+function tableOf(
+  clusters: readonly ClusterSummary[],
+  { allNamespaces, output, headers }: ShowOptions,
+  now: number,
+): string {
   const columns: Record<string, (cluster: ClusterSummary) => string | undefined> = {
     ...(allNamespaces && { NAMESPACE: ({ namespace }: ClusterSummary) => namespace }),
     NAME: ({ name }) => name,
@@ -64,5 +68,5 @@ function tableOf(clusters: readonly ClusterSummary[], { allNamespaces, output }:
     },
   };
   const rows = clusters.map((cluster) => Object.values(columns).map((cell) => oneLine(cell(cluster) || "<none>")));
-  return textTable(Object.keys(columns), rows);
+  return headers === false ? columnWriter()(rows) : textTable(Object.keys(columns), rows);
 }

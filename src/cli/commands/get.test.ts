@@ -158,6 +158,12 @@ test("-l selects by label, and -A shows namespaces", async () => {
   expect(cells((await run("get gs -A")).out)[1]?.slice(0, 2)).toEqual(["default", "a"]);
 });
 
+test("--no-headers prints only the rows", async () => {
+  const { client, run } = await openCommandLine();
+  await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "a" } });
+  expect(cells((await run("get nodes --no-headers")).out).map(([name]) => name)).toEqual(["a"]);
+});
+
 test("-o wide adds columns to the table", async () => {
   const { client, run } = await openCommandLine();
   await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "a" } });

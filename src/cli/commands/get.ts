@@ -95,14 +95,13 @@ async function get(session: Session, words: readonly string[], options: ShowOpti
   for (const { resource, response } of shown(found, options.output)) {
     const text = await printerFor(options, resource)(response);
     const ended = resource && isResource(resource, GAMESERVERS) ? await endedOf(source, response, options) : undefined;
-    // Other formats are read by programs, which expect only the objects that exist.
-    const table =
-      ended?.length && isTable(options.output) ? endedTable(ended, options.allNamespaces === true) : undefined;
+    // Other formats, and tables without headers, are read by programs, which expect only the objects that exist.
+    const table = ended?.length && isForPeople(options) ? endedTable(ended, options.allNamespaces === true) : undefined;
     for (const each of [text, table]) {
       if (each === undefined) continue;
       writeResult(session.terminal, options.output, gap + each);
       printed = true;
-      if (isTable(options.output)) gap = "\n";
+      if (isForPeople(options)) gap = "\n";
     }
     if (text === undefined && !table && !everything) session.terminal.err(nothing(resource, options));
     if (ended?.length)
@@ -112,6 +111,8 @@ async function get(session: Session, words: readonly string[], options: ShowOpti
   if (everything && !printed) session.terminal.err(nothing(undefined, options));
   if (failure) throw failure.error;
 }
+
+const isForPeople = ({ output, headers }: ShowOptions): boolean => isTable(output) && headers !== false;
 
 /** Throws `StadionError` for options that cannot be combined with names. */
 export function checkNameOptions({ allNamespaces, selector }: Omit<ShowOptions, "output">): void {
@@ -157,7 +158,7 @@ async function endedOf(source: Source, response: JsonValue, options: ShowOptions
   if (!selector || !isAboutMatch(selector)) return undefined;
   const listed = entriesOf(response).map((entry) => objectOf(entry).metadata?.uid);
   // A program that lists running servers needs neither the requests nor the hint.
-  if (!isTable(options.output) && listed.length > 0) return undefined;
+  if (!isForPeople(options) && listed.length > 0) return undefined;
   return findEnded(source, allNamespaces ? undefined : namespace, selector, listed);
 }
 

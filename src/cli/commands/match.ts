@@ -38,6 +38,7 @@ interface WaitOptions extends NameOptions {
 }
 
 interface ListOptions extends Scope {
+  readonly fleet?: string;
   readonly selector?: Labels;
   readonly freeSeats?: number;
   readonly seatList?: string;
@@ -112,14 +113,17 @@ export function addMatch(program: Command, session: Session): void {
       .command("list")
       .description("list the matches that are running")
       .argument("[fleet]", "the fleet; any by default", text)
+      .option("--fleet <name>", "the same as the argument", text)
       .option("-l, --selector <labels>", "only those with these labels, such as mode=duel,map=harbor", addLabels)
       .option("--free-seats <count>", "only those with at least this many free seats", wholeNumber)
       .addOption(seatListOption())
       .option("--values", "with -o json or yaml, include the values of lists, such as seats"),
     ["arena", "-l mode=duel -o json"],
-  ).action((fleet: string | undefined, options: ListOptions) =>
-    list(session, fleet && withoutKind(fleet, FLEET_KINDS), options),
-  );
+  ).action((fleet: string | undefined, options: ListOptions) => {
+    if (fleet && options.fleet) throw new StadionError("Usage", "specify a fleet or --fleet, not both");
+    const named = fleet ?? options.fleet;
+    return list(session, named && withoutKind(named, FLEET_KINDS), options);
+  });
   named("get", "show where a match runs, or how it ended", "getMatch", (found) => tableOf([found as unknown as Match]));
   named("join", "hold seats in a running match", "joinMatch", (found) => tableOf([found as unknown as Match]), [
     "match-17 --fleet arena --seat ana --seat ben",

@@ -57,6 +57,8 @@ test("the CLI waits for a load, finds and ends the match, and why names the call
   await expect(cluster.stadion("match join m-1")).rejects.toThrow("--seat");
   expect(await cluster.stadion("match list --free-seats 1")).toContain(server);
   expect(await cluster.stadion("match list --free-seats 2")).not.toContain(server);
+  expect(await cluster.stadion("match list --fleet arena")).toContain(server);
+  expect(await cluster.stadion("match list --fleet other")).not.toContain(server);
   expect(await cluster.stadion("match confirm m-1")).toContain(`${server} is confirmed`);
   expect(await cluster.stadion("match list arena")).toMatch(
     new RegExp(`m-1 +Running +arena +${server} +\\S+ +play:\\d+`),
