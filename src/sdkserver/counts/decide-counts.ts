@@ -81,6 +81,13 @@ export function turnsPlayersAway(before: GameServer, after: GameServer): boolean
   );
 }
 
+type Values = Pick<GameServerStatus, "counters" | "lists">;
+
+/** Compares counts and list values, but not capacities. */
+export const hasSameValues = (a: Values = {}, b: Values = {}): boolean =>
+  Object.entries(a.counters ?? {}).every(([key, { count = 0n }]) => count === (b.counters?.[key]?.count ?? 0n)) &&
+  Object.entries(a.lists ?? {}).every(([key, { values = [] }]) => isEqual(values, b.lists?.[key]?.values ?? []));
+
 /** The events to record for a write that changed counters, lists or players. */
 export function countsEvents(
   before: GameServer,

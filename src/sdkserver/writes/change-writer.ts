@@ -21,7 +21,7 @@ import { hasHoldSince } from "#rules/match/seats.ts";
 import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { applyCounts, isCountsChange, turnsPlayersAway } from "../counts/decide-counts.ts";
+import { applyCounts, hasSameValues, isCountsChange, turnsPlayersAway } from "../counts/decide-counts.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import { orderBefore } from "./decide-order.ts";
@@ -103,6 +103,7 @@ export class ChangeWriter {
   /** What had been seen before that allocation, and until when. */
   #earlier: { readonly seen: SeenAllocation; readonly until: number } | undefined;
   #seenVersion: string | undefined;
+  #hadOwnValues: boolean;
   #hasSavedRun: boolean;
   /** When changes were last settled, or became pending. */
   #waitingSince: number;
@@ -119,6 +120,7 @@ export class ChangeWriter {
     this.#waitingSince = options.clock.monotonic();
     this.#seenAllocation = restored.seenAllocation;
     this.#seenVersion = restored.seenVersion;
+    this.#hadOwnValues = restored.hadOwnValues ?? false;
     this.#hasSavedRun = restored.run !== undefined;
     if (restored.changes.length > 0) this.#state = { phase: "in-doubt", serial: restored.serial };
     this.#queue = new WriteQueue(() => this.#attempt(), { ...options, isUrgent: () => this.#isUrgent() });
@@ -131,6 +133,7 @@ export class ChangeWriter {
         changes: this.#pending.all,
         ...this.seen,
         seenVersion: this.#seenVersion,
+        ...(this.#hadOwnValues && { hadOwnValues: true }),
       }),
     });
     newest.subscribe((gameServer) => this.#onGameServer(gameServer));
@@ -260,6 +263,7 @@ export class ChangeWriter {
       this.#freeBytes = 0;
       this.#confirmFromMark(gameServer);
       this.#noteAllocation(gameServer);
+      this.#noteIdleValues(gameServer);
       // An allocator can end a run while the SDK server is down. Only the journal then tells which process is running.
       if (gameServer.spec.reuse && !this.#hasSavedRun) this.#journal.onContentChanged();
       this.#hasSavedRun = true;
@@ -282,6 +286,12 @@ export class ChangeWriter {
     this.#seenAllocation = id;
     // The ID of a finished match can stay on disk, because the next allocation has another.
     if (id !== undefined) this.#journal.onContentChanged();
+  }
+
+  #noteIdleValues({ spec, status }: GameServer): void {
+    if (status?.state === "Allocated" || this.#hadOwnValues === !hasSameValues(status, spec)) return;
+    this.#hadOwnValues = !this.#hadOwnValues;
+    this.#journal.onContentChanged();
   }
 
   /** Every pending change precedes this allocation. Even sealed ones can be rewritten, because their write now fails its test. */

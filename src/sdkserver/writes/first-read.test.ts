@@ -61,7 +61,37 @@ async function readyGame(): Promise<Game> {
   return game;
 }
 
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => "ok",
+    ({ code }) => code,
+  );
+
 describe("an idle game", () => {
+  test("is refused a reset if its own values cannot be told from the allocation's", async () => {
+    const game = await readyGame();
+    await game.until(Promise.all([game.count({ count: 3n }), game.update({ values: ["old"] })]));
+    let codes: string[] = [];
+    await game.outage(
+      async () => {
+        codes = await Promise.all([game.count({ count: 0n }), game.update({ values: [] })].map(codeOf));
+      },
+      join("ana", 30),
+    );
+    expect([codes, await game.values()]).toEqual([["Unavailable", "Unavailable"], "4 of 100, [old,ana?] of 4"]);
+    await game.until(Promise.all([game.count({ count: 1n }), game.update({ values: [] })]));
+    expect(await game.values()).toBe("1 of 100, [ana?] of 4");
+  });
+
+  test("is not refused once it has restored the template's values", async () => {
+    const game = await readyGame();
+    await game.until(game.count({ count: 3n }));
+    await game.pass();
+    await game.until(game.reset());
+    await game.outage(() => game.reset(), join("ana"));
+    expect(await game.values()).toBe("1 of 100, [ana] of 4");
+  });
+
   test.each([
     [true, undefined, "1 of 100, [ana] of 4"],
     [false, undefined, "1 of 100, [ana] of 4"],
@@ -157,10 +187,22 @@ describe("a game in a match", () => {
     expect(await game.values()).toBe("2 of 100, [bo,cy?] of 4");
   });
 
-  test("keeps a new player when it sets the values that it knows", async () => {
+  test("keeps a new player's seat when it sets the values that it knows", async () => {
     const game = await playing();
-    const sync = () => Promise.all([game.count({ count: 2n }), game.update({ values: ["ana", "bo"] })]);
-    await game.outage(sync, join("cy", 30));
+    await game.outage(() => game.update({ values: ["ana", "bo"] }), join("cy", 30));
     expect(await game.values()).toBe("3 of 100, [ana,bo,cy?] of 4");
+  });
+
+  test.for<[string, (game: Game) => Promise<unknown>, string]>([
+    ["a lower count", (game) => game.count({ count: 1n }), "1 of 100, [ana,bo,cy?] of 4"],
+    ["a shorter list", (game) => game.update({ values: ["bo"] }), "3 of 100, [bo,cy?] of 4"],
+    ["closing its list", (game) => game.update({ capacity: 0n }), "3 of 100, [] of 0"],
+  ])("is refused %s if a player has joined meanwhile, and can repeat the call", async ([, call, repeated]) => {
+    const game = await playing();
+    let code = "";
+    await game.outage(async () => (code = await codeOf(call(game))), join("cy", 30));
+    expect([code, await game.values()]).toEqual(["Unavailable", "3 of 100, [ana,bo,cy?] of 4"]);
+    await game.until(call(game));
+    expect(await game.values()).toBe(repeated);
   });
 });

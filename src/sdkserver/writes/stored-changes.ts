@@ -16,6 +16,8 @@ export interface StoredChanges {
   readonly seenAllocation?: string;
   /** The newest resource version seen with that allocation. */
   readonly seenVersion?: string;
+  /** When the server was last seen idle, its counts or list values were not the template's. */
+  readonly hadOwnValues?: boolean | undefined;
   /** Present until a launched game has read its allocation or loaded: its changes to counters and lists, as it made them. */
   readonly initial?: readonly PendingChange[] | undefined;
   /** The run that the changes belong to, on a server with reuse. */
@@ -40,7 +42,7 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation, seenVersion, initial, run, launched } = saved ?? {};
+  const { id, serial, changes, seenAllocation, seenVersion, hadOwnValues, initial, run, launched } = saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -51,6 +53,7 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
     ...(typeof seenVersion === "string" && { seenVersion }),
+    ...(hadOwnValues === true && { hadOwnValues }),
     ...(Array.isArray(initial) && initial.every(isPendingChange) && { initial: initial.map(toChange) }),
     ...(isSerial(run) && { run }),
     ...((launched === "TestRun" || launched === "Match") && { launched }),
@@ -66,13 +69,14 @@ export function initialState(): StoredChanges {
 
 /** As JSON; `restoredState` reads it. */
 export function storedAsJson(stored: StoredChanges): JsonObject {
-  const { id, serial, changes, seenAllocation, seenVersion, initial, run, launched } = stored;
+  const { id, serial, changes, seenAllocation, seenVersion, hadOwnValues, initial, run, launched } = stored;
   return {
     id,
     serial,
     changes: changes as unknown as JsonValue,
     ...(seenAllocation && { seenAllocation }),
     ...(seenVersion && { seenVersion }),
+    ...(hadOwnValues && { hadOwnValues }),
     ...(initial && { initial: initial as unknown as JsonValue }),
     ...(run && { run }),
     ...(launched && { launched }),

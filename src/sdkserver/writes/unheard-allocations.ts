@@ -6,10 +6,11 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import { RpcError } from "#net/grpc/rpc-error.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { type Requested, requestedSince } from "#rules/match/requested.ts";
 import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
-import type { CountsChange } from "../counts/decide-counts.ts";
+import { applyCounts, type CountsChange, hasSameValues } from "../counts/decide-counts.ts";
 import type { SessionOptions } from "../session-options.ts";
 import type { ChangeWriter, SeenAllocation } from "./change-writer.ts";
 import { decideEarlierCall, decideReset, type Unheard } from "./decide-reset.ts";
@@ -28,7 +29,12 @@ interface Protected extends Unheard {
   cameDuringCall: boolean;
   /** What it has recorded, if it is known to be later than the game's calls. */
   readonly requested: readonly Requested[] | undefined;
+  /** `before` lacks values that the server had, so they look like the allocation's. */
+  readonly isBeforeUnknown: boolean;
 }
+
+const UNKNOWN_ORDER =
+  "the server was allocated while its SDK server restarted, so nothing was changed: read the current values, and repeat the call";
 
 export class UnheardAllocations {
   readonly #options: Pick<SessionOptions, "clock" | "lookAhead">;
@@ -40,11 +46,26 @@ export class UnheardAllocations {
   }
 
   /** Takes the server as it was before and after a wait, with pending changes, and what had been seen before. */
-  add(before: GameServer, after: GameServer, { seenAllocation }: SeenAllocation, requested?: Requested[]): void {
+  add(
+    before: GameServer,
+    after: GameServer,
+    { seenAllocation }: SeenAllocation,
+    requested?: Requested[],
+    isBeforeUnknown = false,
+  ): void {
     const isKnown = this.#protected.some((each) => currentAllocation(each.after) === currentAllocation(after));
     if (isKnown || !hasUnseenAllocation(after, seenAllocation)) return;
     const until = this.#options.clock.monotonic() + MAX_PROTECTION_MS;
-    this.#protected.push({ before, after, hasRead: false, appended: [], until, cameDuringCall: false, requested });
+    this.#protected.push({
+      before,
+      after,
+      hasRead: false,
+      appended: [],
+      until,
+      cameDuringCall: false,
+      requested,
+      isBeforeUnknown,
+    });
   }
 
   /**
@@ -57,7 +78,8 @@ export class UnheardAllocations {
     // A pending count already includes what the allocation has added.
     const own = changes.withCounts({ ...first, status: { lists } });
     const before = { ...first, status: { counters, lists: own.status?.lists } };
-    this.add(before, changes.withCounts(first), journal, requestedSince(first, journal.seenVersion));
+    const isBeforeUnknown = journal.hadOwnValues || readMatch(first).wasJoined;
+    this.add(before, changes.withCounts(first), journal, requestedSince(first, journal.seenVersion), isBeforeUnknown);
   }
 
   /** Makes a call of the game, and ends any protection that is over. */
@@ -89,13 +111,19 @@ export class UnheardAllocations {
     for (const each of this.#protected) each.appended.push(value);
   }
 
-  /** Returns the change to make in place of the game's. `server` includes the pending changes. */
+  /**
+   * Returns the change to make in place of the game's. `server` includes the pending changes. Throws `Unavailable` if the change
+   * would remove something that may be either the game's or the allocation's.
+   */
   protect(change: CountsChange, server: GameServer): CountsChange {
     if (server.status?.state !== "Allocated") return change;
-    const requested = this.#protected[0]?.requested;
-    return requested
-      ? decideEarlierCall(change, server, this.#protected, requested)
-      : decideReset(change, server, this.#protected);
+    const { requested, isBeforeUnknown } = this.#protected[0] ?? {};
+    if (!requested) return decideReset(change, server, this.#protected);
+    const earlier = decideEarlierCall(change, server, this.#protected, requested);
+    const valuesAfter = (each: CountsChange) => applyCounts(server, [each]).status;
+    if (isBeforeUnknown && !hasSameValues(valuesAfter(earlier), valuesAfter(change)))
+      throw new RpcError("Unavailable", UNKNOWN_ORDER);
+    return earlier;
   }
 
   #isDelivered({ after }: Protected): boolean {
