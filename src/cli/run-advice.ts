@@ -12,6 +12,7 @@ import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentPort } from "#local/agent.ts";
 import type { SilenceAdvice } from "#operations/silent-game.ts";
+import { undoObstacle } from "#operations/undo-problems.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
 import type { WrapperOptions } from "#wrapper/options.ts";
 import { lastQueryProblem, noAnswerLine, SEARCHED_LINES } from "#wrapper/player-log.ts";
@@ -72,6 +73,7 @@ export async function unmetCondition(
 /** What to do if a new version fails. `undo` is the command that rolls back. */
 export async function failedReleaseAdvice(
   client: Client,
+  dataDir: string,
   namespace: string,
   fleet: string,
   isCurrent: (server: GameServer) => boolean,
@@ -81,16 +83,18 @@ export async function failedReleaseAdvice(
   // A server of an earlier build that never became Ready is nothing to roll back to.
   const old = items.filter((server) => !isCurrent(server) && isActive(server));
   const stored = await client.get(FLEETS, namespace, fleet);
+  const obstacle = await undoObstacle({ client, isLocal: true, dataDir }, stored);
+  const rollback = obstacle ? `An undo cannot help, because ${obstacle}.` : `To roll back, run: ${undo}`;
   if (old.length === 0)
     return !items.some(isActive) && canUndo(stored, stored.status?.rollout?.gameServerSet)
-      ? `  To roll back, run: ${undo}`
+      ? `  ${rollback}`
       : undefined;
   const isRecreate = stored.spec.strategy?.type === "Recreate";
   const inUse = old.filter((server) => !isDeletable(server)).length;
   const running =
     old.length === 1 ? "1 server of the previous version is" : `${old.length} servers of earlier versions are`;
   return [
-    `  ${running} still running. To roll back, run: ${undo}`,
+    `  ${running} still running. ${rollback}`,
     !isRecreate &&
       "  If only one copy of the game can run, as when it locks its world, add --strategy Recreate. That stops the idle old servers, even if the new build is broken.",
     inUse > 0 && "  A server that is in use is never replaced. Wait for its match to end.",

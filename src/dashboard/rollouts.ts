@@ -5,9 +5,9 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
-import { loadImages } from "#operations/images.ts";
-import { type LostBuild, lostBuild } from "#operations/lost-builds.ts";
+import type { UndoProblem } from "#operations/lost-builds.ts";
 import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout, undoWarning } from "#operations/rollout.ts";
+import { undoProblems } from "#operations/undo-problems.ts";
 import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } from "#rules/fleet/rollout.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
 import type { Backend } from "./options.ts";
@@ -73,11 +73,12 @@ export async function templateDiff(backend: Backend, body: JsonObject): Promise<
     stringify(template, { version: "1.1", lineWidth: 0, sortMapEntries: true, aliasDuplicateObjects: false });
   const patch = structuredPatch("", "", yaml(from), yaml(to), "", "", { context: 3, timeout: MAX_DIFF_MS });
   const lines = (patch?.hunks ?? []).flatMap((hunk, position) => (position > 0 ? [" …", ...hunk.lines] : hunk.lines));
-  const lost = body.from === undefined ? await lostBuildOn(backend, fleet, revisions, to) : undefined;
+  const problems = body.from === undefined ? await undoProblems(backend, fleet, revisions, to) : [];
   return {
     lines: lines.slice(0, MAX_DIFF_LINES).map(shorten),
     truncated: !patch || lines.length > MAX_DIFF_LINES,
-    ...(lost?.needsForce ? { notRestorable: lost.message } : { filesWarning: lost?.message }),
+    notRestorable: describe(problems, true),
+    filesWarning: describe(problems, false),
   };
 }
 
@@ -85,9 +86,8 @@ export async function rollBack(backend: Backend, body: JsonObject): Promise<void
   const fleet = await readFleet(backend, body);
   const revisions = await listRevisions(backend.client, fleet);
   const revision = revisionNamed(revisions, "to", body);
-  const problem = body.force === true ? undefined : await lostBuildOn(backend, fleet, revisions, revision);
-  if (problem?.needsForce)
-    throw statusError("Conflict", `Rolling back needs confirmation, because ${problem.message}.`);
+  const problem = body.force !== true && describe(await undoProblems(backend, fleet, revisions, revision), true);
+  if (problem) throw statusError("Conflict", `Rolling back needs confirmation, because ${problem}.`);
   await undoRollout(backend.client, fleet, revision);
 }
 
@@ -122,10 +122,6 @@ function revisionNamed(revisions: readonly Revision[], field: string, body: Json
   return found;
 }
 
-const lostBuildOn = async (
-  { client, isLocal, dataDir }: Backend,
-  fleet: Fleet,
-  revisions: readonly Revision[],
-  target: Revision,
-): Promise<LostBuild | undefined> =>
-  isLocal ? lostBuild(await loadImages(client), fleet, revisions, target, dataDir) : undefined;
+/** The messages of the problems that need force, or of the others. */
+const describe = (problems: readonly UndoProblem[], needsForce: boolean): string | undefined =>
+  problems.flatMap((each) => (each.needsForce === needsForce ? each.message : [])).join(". Also, ") || undefined;

@@ -2,7 +2,7 @@
 
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
+import { isDevelopment, isInSet, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -69,7 +69,7 @@ export class ApplyBatch {
     this.#checkEmptyValues(manifest);
     if (isKind(manifest, FLEETAUTOSCALERS)) await this.#checkFleetName(manifest);
     if (isKind(manifest, FLEETS)) await this.#checkReplicas(manifest, applied);
-    if (isKind(manifest, GAMESERVERS)) this.#checkPodChange(applied);
+    if (isKind(manifest, GAMESERVERS)) this.#checkServer(applied);
     return applied;
   }
 
@@ -181,8 +181,14 @@ export class ApplyBatch {
       );
   }
 
-  #checkPodChange({ object, before }: Applied): void {
+  #checkServer({ object, before }: Applied): void {
     const server = object as unknown as GameServer;
+    if (before && isTerminal(server) && !isInSet(server)) {
+      this.#options.warned?.(
+        `GameServer "${server.metadata.name}" is ${server.status?.state}: it has ended for good, and applying it does not restart it. Delete the server and apply it again, or use a Fleet`,
+      );
+      return;
+    }
     if (!before || isDevelopment(server)) return;
     const differs = (field: string, a: JsonObject, b: JsonObject): boolean =>
       !semanticEqual((a.spec as JsonObject | undefined)?.[field], (b.spec as JsonObject | undefined)?.[field]);

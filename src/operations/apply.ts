@@ -3,10 +3,11 @@ import { MAX_REQUEST_BYTES, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.t
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { isJsonObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { isAlreadyExists, isNotFound, statusError } from "#api/meta/status.ts";
+import { isAlreadyExists, statusError, unlessNotFound } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
+import { DeletionWait } from "./deletion-wait.ts";
 import { type AnyResource, Resources } from "./resources.ts";
 
 /** The same annotation as kubectl uses, so that both tools can manage one object. */
@@ -37,21 +38,27 @@ export interface ApplyOptions {
   readonly warned?: (warning: string) => void;
   /** Recorded on a Fleet whose template is new or changes, unless the manifest states a cause itself. */
   readonly changeCause?: string;
+  /** Written with any change. A later manifest does not remove them. */
+  readonly annotations?: Readonly<Record<string, string>>;
+  /** Default: a silent wait of its own. */
+  readonly deletions?: DeletionWait;
   /** Cancels a GameServerAllocation, which may be waiting for a server. */
   readonly signal?: AbortSignal;
 }
 
 /**
  * Creates or patches the object. Fields dropped since the last apply are removed, and fields set by other clients are
- * preserved. Unknown fields are rejected.
+ * preserved. Unknown fields are rejected. An object that is being deleted is created once it is gone.
  */
 export async function applyManifest(
   transport: Transport,
   manifest: KubeObject,
   defaultNamespace: string,
   resources = new Resources(transport),
-  { dryRun = false, onlyNew = false, keepsSize = false, warned, changeCause, signal }: ApplyOptions = {},
+  options: ApplyOptions = {},
 ): Promise<Applied> {
+  const { dryRun = false, onlyNew = false, keepsSize = false, warned, changeCause, signal } = options;
+  const { deletions = new DeletionWait({ signal }) } = options;
   const resource = await resources.of(manifest);
   const namespace = resource.namespaced ? (manifest.metadata.namespace ?? defaultNamespace) : undefined;
   const { annotations, ...metadata } = manifest.metadata;
@@ -82,7 +89,7 @@ export async function applyManifest(
       method: "POST",
       path: pathOf(resource, namespace),
       query,
-      body: withChangeCause(wanted, cause),
+      body: withChangeCause(annotated(wanted, options.annotations), cause),
       ...(manifest.kind === "GameServerAllocation" && { timeoutMs: RESPONSE_TIMEOUT_MS, signal }),
       onResponse,
     });
@@ -91,13 +98,9 @@ export async function applyManifest(
   if (name === undefined || onlyNew) return create();
 
   const path = pathOf(resource, namespace, name);
-  let stored: JsonObject;
-  try {
-    stored = (await transport.exchange({ method: "GET", path })) as JsonObject;
-  } catch (error) {
-    if (isNotFound(error)) return create();
-    throw error;
-  }
+  const read = () => unlessNotFound(transport.exchange({ method: "GET", path }) as Promise<unknown>);
+  const stored = (await deletions.read(read as () => Promise<KubeObject | undefined>)) as JsonObject | undefined;
+  if (!stored) return create();
   const changes = threeWayPatch(lastApplied(stored), wanted, stored);
   const patch = keepsSize ? withoutSizeReset(changes) : changes;
   if (Object.keys(patch).length === 0) return { object: stored, before: stored, outcome: "unchanged", resource };
@@ -108,7 +111,10 @@ export async function applyManifest(
       ? await transport.exchange({ ...request, query: { ...query, dryRun: "All" } })
       : stored;
   const body = semanticEqual(templateOf(preview), templateOf(stored)) ? patch : withChangeCause(patch, cause);
-  const changed = await transport.exchange({ ...request, body, onResponse });
+  const changed = await transport.exchange({ ...request, body: annotated(body, options.annotations), onResponse });
+  // The deletion began after the read.
+  if ((changed as unknown as KubeObject).metadata.deletionTimestamp)
+    return applyManifest(transport, manifest, defaultNamespace, resources, { ...options, deletions });
   const versionOf = (object: JsonObject) => (object.metadata as JsonObject | undefined)?.resourceVersion;
   const object = changed as JsonObject;
   // A dry run never changes the resource version.
@@ -138,12 +144,14 @@ const templateOf = (fleet: JsonValue): unknown => (fleet as { spec?: { template?
 
 function withChangeCause(object: JsonObject, cause: string | undefined): JsonObject {
   if (cause === undefined) return object;
-  const metadata = object.metadata as { annotations?: JsonObject } | undefined;
   const text = cause.length > MAX_CAUSE_LENGTH ? `${cause.slice(0, MAX_CAUSE_LENGTH - 1).toWellFormed()}…` : cause;
-  return {
-    ...object,
-    metadata: { ...metadata, annotations: { ...metadata?.annotations, [CHANGE_CAUSE_ANNOTATION]: text } },
-  };
+  return annotated(object, { [CHANGE_CAUSE_ANNOTATION]: text });
+}
+
+function annotated(object: JsonObject, added: ApplyOptions["annotations"]): JsonObject {
+  if (!added) return object;
+  const metadata = object.metadata as { annotations?: JsonObject } | undefined;
+  return { ...object, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...added } } };
 }
 
 /** Creates the objects that do not exist yet, and leaves the others unchanged. */

@@ -1,8 +1,8 @@
 /** Identifies the build that a local command runs, by the contents of its program and scripts. */
 import { createHash } from "node:crypto";
 import { createReadStream, type Stats, statSync } from "node:fs";
-import { open } from "node:fs/promises";
-import { resolve } from "node:path";
+import { open, readdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import type { Build } from "#api/stadion/image-map.ts";
 
@@ -10,6 +10,7 @@ import type { Build } from "#api/stadion/image-map.ts";
 export const MAX_HASHED_BYTES: number = 256 * 1024 * 1024;
 /** How many words of a command are looked up as files. */
 const MAX_WORDS = 256;
+const MAX_SEARCHED_FILES = 10_000;
 /** Other files are left out, because an argument may as well name a log or a saved world that the game writes. */
 const SCRIPT = /\.([cm]?[jt]s|py[cz]?|rb|lua|php|pl|(ba)?sh|ps1|jar|dll|exe|wasm|pck|gd|love)$/i;
 
@@ -49,6 +50,33 @@ export async function readBuild(files: readonly string[]): Promise<Build> {
 /** The files that both builds have, with different contents. */
 export const changedFiles = (before: Build | undefined, after: Build): string[] =>
   Object.entries(before ?? {}).flatMap(([path, print]) => ((after[path] ?? print) === print ? [] : path));
+
+/**
+ * A file below `root` that was written after `time`, in milliseconds since the epoch. It looks at the nearest files first,
+ * and leaves out links, hidden files and the paths in `skipped`.
+ */
+export async function newerFile(
+  root: string,
+  time: number,
+  skipped: readonly (string | undefined)[],
+): Promise<string | undefined> {
+  const skips = new Set(skipped.map((path) => path && resolve(path)));
+  let folders = [root];
+  for (let left = MAX_SEARCHED_FILES; folders.length > 0 && left > 0; ) {
+    const lists = await Promise.all(folders.map((folder) => readdir(folder, { withFileTypes: true }).catch(() => [])));
+    const entries = lists
+      .flat()
+      .filter(({ name, parentPath }) => !name.startsWith(".") && !skips.has(join(parentPath, name)))
+      .slice(0, left);
+    const pathsOf = (kind: "isFile" | "isDirectory"): string[] =>
+      entries.filter((entry) => entry[kind]()).map(({ parentPath, name }) => join(parentPath, name));
+    const newer = pathsOf("isFile").find((path) => (statOf(path)?.ctimeMs ?? 0) > time);
+    if (newer) return newer;
+    left -= entries.length;
+    folders = pathsOf("isDirectory");
+  }
+  return undefined;
+}
 
 /** `undefined` for any text that is not the path of something, such as one that is too long. */
 export function statOf(path: string): Stats | undefined {

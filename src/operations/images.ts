@@ -12,7 +12,7 @@ import {
   mappedCommand,
   readImageMap,
 } from "#api/stadion/image-map.ts";
-import type { Client } from "#kube/client.ts";
+import type { Client, Reader } from "#kube/client.ts";
 
 /** A Fleet, a set, or anything else with their template. */
 interface Templated {
@@ -35,7 +35,7 @@ export const fleetMapping = (
   template: FleetSpec["template"] = fleet.spec.template,
 ): ImageCommand | undefined => mappedCommand(map, gameOf(template).image ?? "", objectKey(fleet));
 
-export async function loadImages(client: Client): Promise<ImageMap> {
+export async function loadImages(client: Reader): Promise<ImageMap> {
   return readImageMap(await storedMap(client));
 }
 
@@ -62,6 +62,6 @@ export async function changeImages(
   }
 }
 
-async function storedMap(client: Client) {
+async function storedMap(client: Reader) {
   return unlessNotFound(client.get(CONFIG_MAPS, IMAGE_MAP_NAMESPACE, IMAGE_MAP_NAME));
 }

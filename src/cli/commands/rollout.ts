@@ -5,8 +5,6 @@ import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
-import { loadImages } from "#operations/images.ts";
-import { lostBuild } from "#operations/lost-builds.ts";
 import {
   findRevision,
   listRevisions,
@@ -18,8 +16,10 @@ import {
   undoRollout,
   undoWarning,
 } from "#operations/rollout.ts";
+import { type UndoContext, undoProblems } from "#operations/undo-problems.ts";
 import { describeMatches, matchesOf, type RolloutRequest, rolloutState, templateHash } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { undoneWorldWarning } from "../one-world.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
@@ -94,7 +94,7 @@ export function addRollout(program: Command, session: Session): void {
     undo(session, client, fleet, options),
   )
     .option("--to-revision <number>", "by default the newest stable revision", wholeNumber)
-    .option("--force", "on the local cluster, proceed even if that revision's program has been overwritten");
+    .option("--force", "proceed even if that revision's files, ConfigMaps or Secrets are gone");
   define("pause", "stop the rollout where it is, and hold back template changes", async (client, fleet) => {
     const changed = await setPaused(client, fleet, true);
     return [changed, changed === fleet ? "is already paused" : "paused"];
@@ -127,21 +127,25 @@ interface UndoOptions {
   readonly force?: boolean;
 }
 
+const undoContext = ({ kubernetes, dataDir }: Session, client: Client): UndoContext => ({
+  client,
+  isLocal: !kubernetes,
+  dataDir,
+});
+
 async function undo(session: Session, client: Client, fleet: Fleet, options: UndoOptions): Promise<Outcome> {
   const revisions = await listRevisions(client, fleet);
   const revision = findRevision(fleet, revisions, options.toRevision ?? 0);
-  const problem = session.kubernetes
-    ? undefined
-    : await lostBuild(await loadImages(client), fleet, revisions, revision, session.dataDir);
-  if (problem?.needsForce && !options.force)
-    throw new StadionError(
-      "Refused",
-      `${problem.message}. ${problem.remedy ?? "Put that build back and try again"}, or add --force to restore only the template`,
-    );
+  const problems = await undoProblems(undoContext(session, client), fleet, revisions, revision);
+  const obstacles = problems.filter(({ needsForce }) => needsForce);
+  if (obstacles.length > 0 && !options.force) {
+    const lines = obstacles.map(({ message, remedy }) => `${message}. ${remedy}`);
+    throw new StadionError("Refused", `${lines.join(".\n  Also, ")}, or add --force to restore only the template`);
+  }
   const changed = await undoRollout(client, fleet, revision);
   const { number } = revision;
   const { name, namespace = "" } = fleet.metadata;
-  if (problem) session.terminal.err(`Warning: ${problem.message}`);
+  for (const { message } of problems) session.warn(message);
   if (changed === fleet) return [fleet, `is already at revision ${number}`];
   const risk = undoWarning(fleet, revision);
   if (risk) session.terminal.err(`Warning: ${risk}`);
@@ -167,10 +171,13 @@ async function request(session: Session, client: Client, fleet: Fleet, kind: Rol
   const { abort, stableRevision } = changed.status?.rollout ?? {};
   if (!abort)
     throw new StadionError("Refused", `fleet ${fleet.metadata.name} moved on before the abort: ${oneLine(message)}`);
-  const revisions = session.kubernetes ? [] : await listRevisions(client, changed);
+  const revisions = await listRevisions(client, changed).catch((error: unknown) => {
+    session.warn(`cannot check what revision ${stableRevision} needs: ${messageOf(error)}`);
+    return [];
+  });
   const stable = revisions.find(({ number }) => number === stableRevision);
-  const problem = stable && (await lostBuild(await loadImages(client), changed, revisions, stable, session.dataDir));
-  if (problem) session.terminal.err(`Warning: ${problem.message}`);
+  const problems = stable ? await undoProblems(undoContext(session, client), changed, revisions, stable) : [];
+  for (const { message } of problems) session.warn(message);
   const matches = matchesOf(changed.status?.rollout ?? {}, stableRevision);
   if (matches?.failing) session.terminal.err(`Warning: revision ${stableRevision} ${describeMatches(matches)}`);
   return [changed, `aborted: new matches go to revision ${stableRevision}`];

@@ -13,6 +13,10 @@ async function setUp() {
   const commandLine = await openCommandLine();
   const { client, dataDir } = commandLine;
   const script = join(dataDir, "game.sh");
+  // An undo looks for changed files in the folder of `run`.
+  const before = process.cwd();
+  process.chdir(dataDir);
+  onTestFinished(() => process.chdir(before));
   const stored = () => client.get(FLEETS, "default", "arena");
   return {
     ...commandLine,
@@ -103,8 +107,9 @@ test.for([
       .digest("hex");
     const old = `stadion.local/arena:${tag.slice(0, 8)}`;
     await changeImages(client, () => ({ [old]: { command, cwd } }));
-    const manifest = JSON.stringify(fleetManifest("arena", 1)).replace("game:1", old);
-    await server.make("/apis/agones.dev/v1/namespaces/default/fleets", JSON.parse(manifest));
+    const pod = { spec: { containers: [{ name: "game-server", image: old }] } };
+    const spec = { replicas: 1, template: { spec: { template: pod } } };
+    await server.make("/apis/agones.dev/v1/namespaces/default/fleets", { ...fleetManifest("arena", 1), spec });
     await client.create(GAMESERVERS, gameServer("arena-x", { "agones.dev/fleet": "arena" }));
     await release();
     expect((await image()) === old).toBe(isKept);
@@ -149,26 +154,35 @@ test("apply records its files as the cause of a template change, unless the mani
 });
 
 test.for([
-  ["a/game.sh", "a", /build of revision 1 is gone/],
-  ["a/assets", "a", /cannot restore the files of revision 1/],
-  ["b/game.sh", "b", /^Warning: revision 1 is not known to have worked$/],
+  ["a/game.sh", "a", "", 1, /build of revision 1 is gone/],
+  ["a/assets", "a", "", 1, /cannot restore the files of revision 1.* assets has changed/],
+  ["a/assets", "a", "--fast", 0, /cannot restore the files of revision 1.* assets has changed/],
+  ["a/.cache", "a", "", 0, /cannot restore the files of revision 1: a later revision/],
+  ["b/game.sh", "b", "", 0, /^Warning: revision 1 is not known to have worked$/],
 ] as const)(
-  "undoing a manifest succeeds after a change to %s, and says what is lost",
-  async ([file, next, warning]) => {
-    const { run, dataDir, client, stored, image } = await setUp();
+  "an undo after a change to %s, and a release from %s with the argument '%s', exits with %i",
+  async ([file, next, argument, code, warning]) => {
+    const { run, dataDir, client, server, stored, image } = await setUp();
+    vi.spyOn(server.clock, "now").mockReturnValue(Date.now() - 60_000);
     const release = async (number: number, folder: string, changed: string) => {
       mkdirSync(join(dataDir, folder), { recursive: true });
       writeFileSync(join(dataDir, changed), `build ${number}`);
       const metadata = { name: "arena", annotations: { "stadion.dev/local-folder": folder } };
       const text = JSON.stringify({ ...fleetManifest("arena", 1), metadata });
-      writeFileSync(join(dataDir, "fleet"), text.replace('"game:1"', `"game:${number}","command":["sh","game.sh"]`));
+      const command = ["sh", "game.sh", ...(number > 1 && argument ? [argument] : [])];
+      writeFileSync(
+        join(dataDir, "fleet"),
+        text.replace('"game:1"', `"game:${number}","command":${JSON.stringify(command)}`),
+      );
       await run(`apply -f ${dataDir}/fleet`);
       expect(await run(`apply -f ${dataDir}/fleet`)).toEqual({ code: 0, out: "fleets/arena unchanged", err: "" });
       await recordRevision(client, await stored(), number);
     };
     await release(1, "a", "a/game.sh");
     await release(2, next, file);
-    expect(await run("rollout undo arena")).toMatchObject({ code: 0, err: expect.stringMatching(warning) });
+    expect(await run("rollout undo arena")).toMatchObject({ code, err: expect.stringMatching(warning) });
+    expect(await image()).toBe(code === 0 ? "game:1" : "game:2");
+    expect((await run("rollout undo arena --to-revision 1 --force")).code).toBe(0);
     expect(await image()).toBe("game:1");
   },
 );
@@ -187,8 +201,6 @@ test.for([
   "run %s in folder a, and then in %s run %s, names the replaced game in a: %s",
   async ([first, folder, second, label]) => {
     const { run, dataDir } = await setUp();
-    const before = process.cwd();
-    onTestFinished(() => process.chdir(before));
     const runIn = (name: string, words: string) => {
       mkdirSync(join(dataDir, name), { recursive: true });
       process.chdir(join(dataDir, name));
@@ -202,3 +214,17 @@ test.for([
     if (line) expect(line).toContain(join(dataDir, "a"));
   },
 );
+
+test("after a broken rebuild in one folder, run does not suggest an undo", async () => {
+  const { build, release, client, stored } = await setUp();
+  build("one");
+  await release();
+  await recordRevision(client, await stored(), 1);
+  const server = await client.create(GAMESERVERS, gameServer("arena-x", { "agones.dev/fleet": "arena" }));
+  await client.update(GAMESERVERS, { ...server, status: { ...server.status, state: "Ready" } });
+  expect((await release("--env", "MODE=duel")).err).toContain("rollout undo arena");
+  build("two");
+  const { err } = await release();
+  expect(err).toContain("the build of revision 1 is gone");
+  expect(err).not.toContain("rollout undo");
+});

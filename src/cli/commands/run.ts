@@ -8,6 +8,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
+import type { KubeObject } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { type ImageCommand, SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
 import { isGameWarning, printGameWarnings } from "#diagnosis/explain/warnings.ts";
@@ -15,7 +16,8 @@ import { checkAddresses, pidOf } from "#diagnosis/host/game-ports.ts";
 import type { Client } from "#kube/client.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
-import { applyManifest } from "#operations/apply.ts";
+import { type Applied, applyManifest } from "#operations/apply.ts";
+import { DeletionWait } from "#operations/deletion-wait.ts";
 import { StadionError } from "#operations/errors.ts";
 import { StartsFailError, waitForFleet } from "#operations/fleet-progress.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
@@ -23,6 +25,7 @@ import { changeImages, imagesOf } from "#operations/images.ts";
 import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
+import { listRevisions } from "#operations/rollout.ts";
 import { checkRelease } from "#operations/snapshots/check-release.ts";
 import { scanBuild } from "#operations/snapshots/store.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
@@ -44,6 +47,7 @@ import {
 import { oneLine, textTable } from "../output.ts";
 import { failedReleaseAdvice, unmetCondition } from "../run-advice.ts";
 import { chooseRunImage, describeReplacedGame, forgetRunImages, isRunImage } from "../run-images.ts";
+import { decideRunSettings, RUN_SETTINGS_ANNOTATION } from "../run-settings.ts";
 import type { Session } from "../session.ts";
 
 interface RunOptions extends GameOptions {
@@ -51,6 +55,7 @@ interface RunOptions extends GameOptions {
   /** In milliseconds. */
   readonly timeout: number;
   readonly failFast: boolean;
+  readonly statesProtocol: boolean;
 }
 
 /** How long `run` watches a rollout that only has to be verified. The whole probation would slow down every rebuild. */
@@ -95,7 +100,10 @@ A program without a path is looked up in your current PATH. The game starts in t
   AGONES_SDK_GRPC_PORT, AGONES_SDK_HTTP_PORT  the ports of its SDK server
   PATH, HOME, USER, LANG, TZ, TMPDIR          from the shell that started the cluster`,
     )
-    .action((command: string[], options: RunOptions) => run(session, command, options, installation));
+    .action((command: string[], options: RunOptions) => {
+      const statesProtocol = definition.getOptionValueSource("protocol") !== "default";
+      return run(session, command, { ...options, statesProtocol }, installation);
+    });
 }
 
 async function run(
@@ -122,9 +130,10 @@ async function run(
   const mapping = build
     ? { command: escaped, cwd: SNAPSHOT_CWD, build: {}, snapshot: build.snapshot }
     : await folderMapping(process.cwd(), gameCommand, escaped);
+  const deletions = new DeletionWait({ noted: session.terminal.err, signal: session.signal });
   /** Returns the image. Idempotent, so it can be retried after an outage. */
   const place = async (): Promise<string> => {
-    const before = await existingFleet(client, options.namespace, fleet);
+    const before = await existingFleet(client, options.namespace, fleet, deletions);
     const { image, mappings, previous } = await chooseRunImage(client, fleet, mapping, before);
     checkStopCommand(session, options, previous);
     const wanted = manifest(fleet, image, {
@@ -142,7 +151,8 @@ async function run(
     const typed = typedCommand(command, options);
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
-    const preview = await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
+    const preview = await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true, deletions });
+    const annotations = await checkSettings(client, wanted, preview, options);
     const release = {
       dataDir: session.dataDir,
       command: gameCommand,
@@ -154,7 +164,11 @@ async function run(
     for (const warning of build ? await checkRelease(build, release) : []) terminal.err(`Warning: ${warning}`);
     await build?.keep();
     await changeImages(client, (map) => ({ ...map, ...mappings }));
-    const applied = await applyManifest(transport, wanted, options.namespace, resources, { changeCause });
+    const applied = await applyManifest(transport, wanted, options.namespace, resources, {
+      changeCause,
+      annotations,
+      deletions,
+    });
     const { outcome, replacesServers } = applied;
     const notes = [...rebuildNotes(previous, mapping), ...(await folderNotes(client, applied))];
     await forgetRunImages(client, fleet);
@@ -221,7 +235,9 @@ async function run(
     const advice = [
       error.message,
       error instanceof StartsFailError && `  The fleet keeps retrying. For the whole log, run: ${logs}`,
-      await failedReleaseAdvice(client, options.namespace, fleet, isCurrent, undo).catch(() => undefined),
+      await failedReleaseAdvice(client, session.dataDir, options.namespace, fleet, isCurrent, undo).catch(
+        () => undefined,
+      ),
     ];
     throw new StadionError("TimedOut", advice.filter(Boolean).join("\n"), { cause: error });
   });
@@ -262,6 +278,25 @@ function checkStopCommand({ warn }: Session, { stopCommand }: RunOptions, previo
   warn(problem);
 }
 
+/** Returns the annotations to store. Throws `StadionError` if the fleet would lose a setting that `run` did not write. */
+async function checkSettings(
+  client: Client,
+  manifest: KubeObject,
+  { before, object: after, outcome }: Applied,
+  { statesProtocol }: RunOptions,
+): Promise<Record<string, string> | undefined> {
+  if (outcome === "unchanged") return undefined;
+  const revisions = before ? await listRevisions(client, before as unknown as Fleet) : [];
+  const { dropped, record } = decideRunSettings({ before, revisions, manifest, after, statesProtocol });
+  if (dropped.length === 0) return { [RUN_SETTINGS_ANNOTATION]: record };
+  const lines = [
+    `fleet ${manifest.metadata.name} has settings that run did not write, and would remove or reset:`,
+    ...dropped.map((path) => `  ${oneLine(path)}`),
+    "To keep them, release with a manifest: give init the same arguments, add the settings to its file, and apply that. Otherwise remove them from the fleet first",
+  ];
+  throw new StadionError("Refused", lines.join("\n"));
+}
+
 /** The command line for the fleet's history, without the values of variables, which may be secrets. */
 function typedCommand(command: readonly string[], options: RunOptions): string {
   const { env = [], parameter = {}, copy, reuse, stopTarget } = options;
@@ -289,8 +324,13 @@ function pendingRollout({ commandPrefix }: Session, fleet: Fleet): string | unde
 }
 
 /** Throws `StadionError` if the fleet exists but was not created by `run`. */
-async function existingFleet(client: Client, namespace: string, name: string): Promise<Fleet | undefined> {
-  const fleet = await unlessNotFound(client.get(FLEETS, namespace, name));
+async function existingFleet(
+  client: Client,
+  namespace: string,
+  name: string,
+  deletions: DeletionWait,
+): Promise<Fleet | undefined> {
+  const fleet = await deletions.read(() => unlessNotFound(client.get(FLEETS, namespace, name)));
   const images = fleet ? imagesOf(fleet) : [];
   if (!images.every((image) => isRunImage(image, name)))
     throw new StadionError(

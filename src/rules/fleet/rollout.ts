@@ -16,9 +16,9 @@ export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
 /** On a revision: when it last became the current one. */
 export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
 /** On a Fleet: the latest request to promote or abort. The controller never removes it. */
-const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
+export const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
 /** On a Fleet's template, as `kubectl rollout restart` sets it on a Deployment's. */
-const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
+export const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 
 /** How many revisions a fleet's history keeps. */
 export const MAX_REVISIONS = 10;

@@ -132,11 +132,23 @@ export function RollBack({ fleet, revision, paused, label, small, primary }: Rol
 const LINE_TAGS: Readonly<Record<string, "ins" | "del">> = { "+": "ins", "-": "del" };
 
 /** Without `from`, it compares with the fleet's template, as a rollback would. */
-function Diff({ fleet, from, to }: { fleet: Ref; from?: RevisionRow; to: RevisionRow }): VNode {
+function useDiff(fleet: Ref, to: RevisionRow, from?: RevisionRow): TemplateDiff | Error | undefined {
   const [diff, setDiff] = useState<TemplateDiff | Error>();
   useEffect(() => {
     post<TemplateDiff>("diff", { ...fleet, from: from?.name, to: to.name }).then(setDiff, setDiff);
   }, []);
+  return diff;
+}
+
+/** What a return to the revision does not restore. Nothing, if that cannot be read. */
+export function NotRestored({ fleet, to }: { fleet: Ref; to: RevisionRow }): VNode | null {
+  const diff = useDiff(fleet, to);
+  const text = !(diff instanceof Error) && [diff?.notRestorable, diff?.filesWarning].filter(Boolean).join(". Also, ");
+  return text ? <Notice tone="warning">Warning: {text}.</Notice> : null;
+}
+
+function Diff({ fleet, from, to }: { fleet: Ref; from?: RevisionRow; to: RevisionRow }): VNode {
+  const diff = useDiff(fleet, to, from);
   if (!diff) return <p class="diff-note muted loading">Loading…</p>;
   if (diff instanceof Error) return <Notice tone="error">{diff.message}</Notice>;
   return (
@@ -153,7 +165,7 @@ function Diff({ fleet, from, to }: { fleet: Ref; from?: RevisionRow; to: Revisio
       {diff.filesWarning && <Notice tone="warning">Warning: {diff.filesWarning}.</Notice>}
       {diff.notRestorable && (
         <>
-          <Notice tone="warning">This does not bring the program back, because {diff.notRestorable}.</Notice>
+          <Notice tone="warning">This does not bring the revision back, because {diff.notRestorable}.</Notice>
           <label class="check">
             <input type="checkbox" name="force" required />
             Restore only the template

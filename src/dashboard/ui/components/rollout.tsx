@@ -1,13 +1,13 @@
 /** The cards that show a fleet's rollout and its canary, with the buttons that steer them. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { Canary, Fallback, FleetView, Ref, RolloutSummary, Version } from "../../protocol.ts";
+import type { Canary, Fallback, FleetView, Ref, RevisionRow, RolloutSummary, Version } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { formatDuration, formatNumber, plural } from "../format.ts";
 import { fleetHref, href } from "../route.ts";
 import { Action } from "./actions.tsx";
 import { Age, Badge, Card, Notice, Table } from "./basics.tsx";
-import { Outcome, Role, RollBack } from "./revisions.tsx";
+import { NotRestored, Outcome, Role, RollBack } from "./revisions.tsx";
 import { CountsBar, describeCounts, Image, Meter } from "./status.tsx";
 
 const isStopped = ({ phase }: RolloutSummary): boolean => phase === "Blocked" || phase === "Aborted";
@@ -114,7 +114,7 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
             {stopped && rollBack}
             {rollout.canPromote && !stopped && <Promote fleet={target} rollout={rollout} />}
             <Pause fleet={target} rollout={rollout} />
-            {rollout.canAbort && <Abort fleet={target} rollout={rollout} />}
+            {rollout.canAbort && <Abort fleet={target} rollout={rollout} stable={rowOf(rollout.stableRevision)} />}
             {!stopped && rollBack}
             {rollout.canPromote && stopped && <Promote fleet={target} rollout={rollout} />}
           </div>
@@ -171,7 +171,7 @@ function Promote({ fleet, rollout }: Steering): VNode {
   );
 }
 
-function Abort({ fleet, rollout }: Steering): VNode {
+function Abort({ fleet, rollout, stable }: Steering & { readonly stable: RevisionRow | undefined }): VNode {
   const [{ revision, stableRevision, position }, setSeen] = useState(rollout);
   return (
     <Action
@@ -183,6 +183,7 @@ function Abort({ fleet, rollout }: Steering): VNode {
       run={() => post("abort", { ...fleet, position })}
     >
       <p>New matches go to revision {stableRevision}, and running matches finish. The template is not changed.</p>
+      {stable && <NotRestored key={stable.name} fleet={fleet} to={stable} />}
     </Action>
   );
 }

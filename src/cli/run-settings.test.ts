@@ -1,0 +1,100 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { FLEETS } from "#api/agones/resources.ts";
+import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
+import { listRevisions } from "#operations/rollout.ts";
+import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { recordRevision } from "#tests/cli-harness/rollouts.ts";
+import { RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
+
+const ALL_FLAGS = "--env A=1 --parameter MAP=harbor --reuse --protocol TCP --stop-target Game --ready-on-log up";
+
+async function setUp(keepsRecord = true) {
+  const { run, client, dataDir } = await openCommandLine();
+  const stored = () => client.get(FLEETS, "default", "arena");
+  const patch = (change: JsonObject) => client.patch(FLEETS, "default", "arena", { type: "merge", patch: change });
+  let builds = 0;
+  return {
+    run,
+    stored,
+    async release(flags = "") {
+      const result = await run(`run --name arena --replicas 0 ${flags} -- /bin/sh ${builds++}`.split(/ +/));
+      if (result.code !== 0) return result;
+      const fleet = await stored();
+      await recordRevision(client, fleet, (await listRevisions(client, fleet)).length + 1);
+      if (!keepsRecord) await patch({ metadata: { annotations: { [RUN_SETTINGS_ANNOTATION]: null } } });
+      return result;
+    },
+    /** Sets a field of the server's spec, as `kubectl patch` does. */
+    set: (path: string, value: JsonObject[string]) =>
+      client.patch(FLEETS, "default", "arena", {
+        type: "json",
+        operations: [{ op: "add", path: `/spec/template/spec/${path}`, value: value ?? null }],
+      }),
+    /** Applies the output of `get`, with changed text. */
+    async edit(from: string, to: string) {
+      const file = join(dataDir, "fleet.json");
+      const { apiVersion, kind, metadata, spec } = await stored();
+      const manifest = { apiVersion, kind, metadata: { name: "arena", annotations: metadata.annotations }, spec };
+      writeFileSync(file, stringifyJson(manifest).replace(from, to));
+      expect((await run(`apply -f ${file}`)).code).toBe(0);
+    },
+  };
+}
+
+describe.each([
+  ["with a record", true],
+  ["from a release without records", false],
+])("a fleet %s", (_, keepsRecord) => {
+  test.each([
+    ["template/spec/containers/0/env", [{ name: "SAVES", value: "/srv" }], "env[SAVES].value"],
+    ["template/spec/containers/0/resources", { limits: { memory: "1Gi" } }, "resources.limits.memory"],
+    ["ports/1", { name: "query", containerPort: 27015 }, "ports[query].containerPort"],
+    ["ports/0/protocol", "TCP", "ports[default].protocol"],
+    ["ports/0/containerPort", 7777, "ports[default].containerPort"],
+  ])("keeps a patch of %s, which run names", async (path, value, name) => {
+    const { release, set, stored } = await setUp(keepsRecord);
+    await release();
+    const edited = await set(path, value);
+    expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining(name) });
+    expect(await stored()).toEqual(edited);
+  });
+
+  test("keeps a grace period, which run refuses to drop only if apply added it", async () => {
+    const { release, set, edit, stored } = await setUp(keepsRecord);
+    await release("--env A=1");
+    await set("template/spec/terminationGracePeriodSeconds", 200);
+    expect((await release("--env A=1")).code).toBe(0);
+    await edit('"terminationGracePeriodSeconds":200', '"terminationGracePeriodSeconds":300');
+    const { code, err } = await release();
+    expect([code, err.match(/^ +spec.*/gm)]).toEqual([1, [expect.stringContaining("terminationGracePeriodSeconds")]]);
+    expect((await stored()).spec.template.spec.template.spec?.terminationGracePeriodSeconds).toBe(300);
+  });
+
+  test("loses the flags that run leaves out, also after scale, restart, an undo and an empty edit", async () => {
+    const { release, run, edit, stored } = await setUp(keepsRecord);
+    await release(`${ALL_FLAGS} --players-command true`);
+    expect((await release("--env B=2")).code).toBe(0);
+    for (const command of [
+      "scale fleet arena --replicas 2",
+      "rollout undo arena --to-revision 1",
+      "rollout restart arena",
+    ])
+      expect((await run(command)).code, command).toBe(0);
+    await edit("", "");
+    expect((await release("--strategy Recreate")).code).toBe(0);
+    expect(stringifyJson((await stored()).spec)).not.toMatch(/"(env|TCP)"/);
+  });
+});
+
+test("an edited value is replaced only by a flag that sets it", async () => {
+  const { release, edit, set } = await setUp();
+  await release("--env A=1 --reuse");
+  await edit('"value":"1"', '"value":"2"');
+  expect((await release("--reuse")).err).toContain("env[A].value");
+  await set("ports/0/protocol", "TCP");
+  expect((await release("--env A=3 --reuse --protocol UDP")).code).toBe(0);
+  await set("reuse/maxMatches", 5);
+  expect((await release("--reuse")).err).toContain("reuse.maxMatches");
+});
