@@ -199,23 +199,14 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ isDead: false }, { readyAt: 5 }],
   },
-  "two reports of a match's second crash get two servers if a replica does not remember one of the lost servers": {
-    history: ({ name = "relists", from = 0.5, until = 6, replaces = ["eu-a", "eu-b"] }) => [
+  "two reports of a match's second crash get two servers if a replica knows none of the lost servers": {
+    history: ({ name = "relists", from = 0.5, until = 16, replaces = ["eu-a", "eu-b"] }) => [
       [taken("eu-a", 1), became("eu-a", "Unhealthy", 5), taken("eu-b", 10), became("eu-b", "Unhealthy", 15)],
       { ...fault(name, "eu", ["allocator"], from, until), forgetsEnds: true },
       [taken("eu-c", 20.1), called("replace", 20, 20.2, { server: "eu-c", replaces })],
       [taken("eu-d", 20.3), called("replace", 20, 20.4, { server: "eu-d", replaces })],
     ],
-    misses: [{ from: 2 }, { until: 4 }, { name: "allocator-kills", from: 3, until: 3 }, { replaces: ["eu-a"] }],
-  },
-  "two reports of a match's second crash get two servers if one cannot ask the region of a lost server": {
-    history: ({ region = "eu", until = 21, first = "eu-a", replaces = [first, "us-b"] }) => [
-      [taken(first, 1), became(first, "Unhealthy", 5), taken("us-b", 10), became("us-b", "Unhealthy", 15)],
-      silent(region, 12, until),
-      [taken("us-c", 20.1), called("replace", 20, 20.2, { backend: "us-1", server: "us-c", replaces })],
-      [taken("us-d", 20.3), called("replace", 20, 20.4, { server: "us-d", replaces })],
-    ],
-    misses: [{ region: "us" }, { until: 13 }, { first: "us-a" }, { replaces: ["eu-a"] }],
+    misses: [{ from: 2 }, { until: 6 }, { name: "allocator-kills", from: 12, until: 12 }, { replaces: ["eu-a"] }],
   },
   "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first": {
     history: ({ readyAt = 25, isSilent = true }) => [
@@ -288,13 +279,6 @@ const EXAMPLES: Record<string, Example> = {
       { hasChecked: true },
       { spare: "us-b" },
     ],
-  },
-  "a selector for a match's label is told that there is no server if a cache lacks the match": {
-    history: ({ name = "relists", region = "eu", from = 0.5, until = 25, call = "rejoin" }) => [
-      [playing("eu-a"), fault(name, region, ["allocator"], from, until)],
-      called(call, 20, 22, { via: "eu", error: "NoServerError", reason: "NO_SERVER" }),
-    ],
-    misses: [{ from: 1.5 }, { until: 19 }, { region: "us" }, { name: "rejected-writes" }, { call: "repeat" }],
   },
   "a lookup returns a leaked server while the match's region is silent": {
     history: ({ region = "us", spare = "eu-b" }) => [

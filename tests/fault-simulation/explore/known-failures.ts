@@ -170,7 +170,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     }),
   },
   {
-    name: "two reports of a match's second crash get two servers if a replica does not remember one of the lost servers",
+    name: "two reports of a match's second crash get two servers if a replica knows none of the lost servers",
     rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
     features: ["double-reports"],
     isById: true,
@@ -185,20 +185,10 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
           ({ fault, at, until = at }) => end.at <= until && (fault === "allocator-kills" || at <= taken.at),
         );
       };
-      return splitsLaterCrash(entry, facts) && replaces.some(isForgotten);
-    }),
-  },
-  {
-    name: "two reports of a match's second crash get two servers if one cannot ask the region of a lost server",
-    rules: ["two reports of one crash get one server", "a request takes at most one server in a cluster"],
-    features: ["regions", "double-reports"],
-    isById: true,
-    shows: ofCall((entry, _, { facts }) => {
-      const regions = (entry.replaces ?? []).map((lost) => facts.regionOf(lost));
-      return (
-        splitsLaterCrash(entry, facts) &&
-        regions.some((region) => region !== facts.regionOf(entry.server) && isCutOff(entry, region, facts))
-      );
+      const isOutOfReach = (lost: string): boolean =>
+        facts.regionOf(lost) !== facts.regionOf(entry.server) && isCutOff(entry, facts.regionOf(lost), facts);
+      const unknown = replaces.filter((lost) => isForgotten(lost) || isOutOfReach(lost));
+      return splitsLaterCrash(entry, facts) && unknown.length > 1;
     }),
   },
   {
@@ -255,13 +245,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ofCall((_, home, evidence) =>
       callsThatTook(evidence, home).some((each) => each.call === "repeat" && isUnchecked(each, home, evidence.facts)),
     ),
-  },
-  {
-    name: "a selector for a match's label is told that there is no server if a cache lacks the match",
-    rules: [REFUSED],
-    features: ["keys", "rejoins"],
-    isById: true,
-    shows: ofCall((entry, _, evidence) => entry.call === "rejoin" && mayLackMatch(entry, evidence)),
   },
   {
     name: "a lookup returns a leaked server while the match's region is silent",

@@ -1,11 +1,12 @@
 /** tests/clients/scenarios/current-server.ts has the cases with several clusters. */
 import { expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { matchKeyOf } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { blind, serverOf } from "#tests/controller-harness/allocation.ts";
-import { JOIN, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
+import { JOIN, lagging, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 
 const match = { matchId: "m" };
 const FROM_CLIENT = { hint: { id: matchKeyOf("default", "arena", "m"), next: undefined, followsOverload: false } };
@@ -67,6 +68,47 @@ test("replicas whose watches have stalled agree on a replacement", async () => {
   expect(gameServerName).not.toBe(lost.gameServerName);
   expect(await maker.call("getMatch", match)).toMatchObject({ gameServerName });
   for (const each of [before, other]) expect(await each.allocate(match)).toMatchObject({ gameServerName });
+});
+
+test("two reports of a second crash get one server, although a replica has restarted since the first", async () => {
+  const { allocate, start, client, replica, world } = await openMatches("a", "b", "c", "d");
+  const first = (await allocate(match)).gameServerName;
+  const second = (await allocate({ ...match, excludeServers: [first] })).gameServerName;
+  await client.delete(GAMESERVERS, "default", first);
+  const restarted = await replica();
+  const reports = [start, restarted.start].map(({ allocate }) =>
+    allocate({ ...match, excludeServers: [first, second] }),
+  );
+  const [one, other] = await world.until(Promise.all(reports));
+  expect(one?.gameServerName).toBe(other?.gameServerName);
+});
+
+const BY_LABEL = { gameServerState: "Allocated" as const, matchLabels: { match: "m" } };
+
+test("a selector for a match that a cache lacks waits for it, and is never told that there is no server", async () => {
+  const { allocate, replica, clock } = await openMatches("a");
+  const [late, stalled] = [await replica(lagging(clock, 500)), await replica(blind)];
+  await allocate(match);
+  expect(await late.allocate({ selectors: [BY_LABEL] })).toMatchObject({ gameServerName: "a" });
+  await expect(stalled.allocate({ selectors: [BY_LABEL] })).rejects.toThrow(/^UNAVAILABLE/);
+});
+
+test("a selector for a match reads nothing if the match is full, or if the request found its fleet empty", async () => {
+  const { allocate, requests, world } = await openMatches(lobbyServer("a"));
+  await allocate(match);
+  await world.settle();
+  const full = { ...BY_LABEL, lists: { players: { minAvailable: 9n } } };
+  const unknown = { ...BY_LABEL, matchLabels: { match: "other" } };
+  for (const selectors of [[full], [unknown, { matchLabels: { "agones.dev/fleet": "arena" } }]])
+    await expect(allocate({ selectors })).rejects.toThrow("NO_SERVER");
+  expect(requests).toEqual(["update"]);
+});
+
+test("a selector for an unknown match gets no server, also while reads fail", async () => {
+  const { allocate, faults } = await openMatches("a");
+  await expect(allocate({ selectors: [BY_LABEL] })).rejects.toThrow("NO_SERVER");
+  faults.plan = () => ({ type: "refuse" });
+  await expect(allocate({ selectors: [BY_LABEL] })).rejects.toThrow("NO_SERVER");
 });
 
 test("a client of 0.3.0 replaces a server by its key alone", async () => {

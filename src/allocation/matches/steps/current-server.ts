@@ -11,7 +11,7 @@ import type { Call } from "../../call.ts";
 import { failureOf } from "../../failure.ts";
 import { endedServerIn } from "../../keys/confirm-claim.ts";
 import { type Allocate, type Outcome, refused, type Step } from "../../outcome.ts";
-import { hasForwardedLabel } from "../../protocol/forwarded-request.ts";
+import { hasForwardedLabel, isForwarded } from "../../protocol/forwarded-request.ts";
 import type { FindPlaces } from "../clusters/places.ts";
 import { refusal } from "../service.ts";
 import {
@@ -26,6 +26,12 @@ import {
 import { type Located, MatchServers } from "./match-servers.ts";
 
 const ENDED = refused(refusal("Gone", "SERVER_ENDED", "the match was ended during this call").failure);
+const NOT_CACHED = refused(
+  refusal("ServiceUnavailable", "UNAVAILABLE", "the match is running, but an allocator's cache does not show it yet")
+    .failure,
+);
+/** How long a selector waits for a cache to show a match that the API server has. */
+const CACHE_WAIT_MS = 1000;
 
 /** The step that looks up a match ID's servers, and chooses the idempotency key and the cluster for the rest of the pipeline. */
 export const currentServer =
@@ -47,9 +53,33 @@ export const currentServer =
       const lost = lostServers(chain, request, call, servers);
       if (lost) return new MatchAllocation({ request, call, next, chain, servers, lost }).run();
     }
-    // A returning player selects the match by its label. A caller with a key of its own manages its servers itself.
-    return next(chains.length > 0 ? request : excluding(request, servers.superseded), call);
+    // A caller with a key of its own manages its servers itself.
+    return chains.length > 0 ? next(request, call) : selectByLabel(request, call, next, servers);
   };
+
+/**
+ * Runs a request that selects the match by its label. If it takes only running matches and no cache has this one, its refusal is
+ * checked with the API servers. A request that also takes Ready servers is not checked, so that an empty fleet costs no reads.
+ */
+async function selectByLabel(
+  request: GameServerAllocation,
+  call: Call,
+  next: Allocate,
+  servers: MatchServers,
+): Promise<Outcome> {
+  const { spec = {}, metadata } = request;
+  const send = (each: Call): Promise<Outcome> => next(excluding(request, servers.superseded), each);
+  const isMiss = (outcome: Outcome): boolean =>
+    outcome.type === "refused" && outcome.failure.info.reason === "NO_SERVER";
+  const outcome = await send(call);
+  const onlyJoins = spec.selectors?.every(({ gameServerState }) => gameServerState === "Allocated");
+  if (!isMiss(outcome) || !onlyJoins || isForwarded(spec) || servers.running.length > 0) return outcome;
+  await servers.find(metadata.namespace ?? "", false);
+  if (servers.running.length === 0) return outcome;
+  const waitUntil = call.deadline.atMost(Math.min(CACHE_WAIT_MS, call.deadline.remainingMs / 2));
+  const second = await send({ ...call, waitUntil });
+  return isMiss(second) ? NOT_CACHED : second;
+}
 
 /** The names of the servers that the caller has lost, sorted. Undefined if its key is not of this chain. */
 function lostServers(

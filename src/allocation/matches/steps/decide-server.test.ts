@@ -40,6 +40,7 @@ test.each<[string, string | undefined, Server, boolean, string | undefined]>([
 });
 
 const [afterA, afterB, afterEu] = ["a", "b", "eu"].map((name) => chain.avoiding(name));
+const c: Server = { gameServerName: "c", key: chain.avoiding("b"), state: "Ended", generation: 4, place };
 const BOTH_ENDED = [b("Ended"), a("Ended")];
 
 test.each<[string, Partial<Snapshot>, string | undefined]>([
@@ -49,6 +50,9 @@ test.each<[string, Partial<Snapshot>, string | undefined]>([
   ["a restart passes skipped servers", { servers: [a("Ended")], skipped: [b("Running")], mayRestart: true }, afterB],
   ["a replacement uses the next key", { servers: [a("Replaced")], lost: ["a"] }, afterA],
   ["a repeated replacement keeps the key of its ended match", { servers: BOTH_ENDED, lost: ["a"] }, afterA],
+  ["a second replacement needs no memory of the first server", { servers: [b("Ended")], lost: ["a", "b"] }, afterB],
+  ["nor of the second", { servers: [a("Ended")], lost: ["a", "b"] }, afterB],
+  ["a third needs only the last server", { servers: [c], lost: ["a", "b", "c"] }, chain.avoiding("c")],
   ["a replacement of unseen servers avoids them all", { lost: ["a", "b"] }, chain.avoiding("a,b")],
   [
     "a client that avoids a cluster keeps its key",

@@ -73,7 +73,12 @@ export function decideUnusedKey({ chain, givenKey, lost, servers, skipped, avoid
   const known = servers.filter(({ state }) => state !== "Running");
   const over = [...known, ...skipped];
   if (avoidedCluster) return chain.unused(givenKey, over);
-  // The first key may be pinned to the cluster that has gone dark with the lost server.
-  const isUnseen = lost.some((name) => !known.some(({ gameServerName }) => gameServerName === name));
-  return chain.unused(isUnseen ? chain.avoiding(lost.join()) : (chain.start(known) ?? givenKey), over);
+  const unseen = lost.filter((name) => !known.some(({ gameServerName }) => gameServerName === name));
+  if (unseen.length === 0) return chain.unused(chain.start(known) ?? givenKey, over);
+  // The first key may be pinned to a cluster that has gone dark with an unseen server, so the chain is entered later.
+  // It leads to the same key as on a replica that has seen every server, unless several are unseen and one of them is the last.
+  const last = known.find(
+    ({ gameServerName, generation }) => lost.includes(gameServerName) && generation >= generationAfter(lost.slice(1)),
+  );
+  return chain.unused(last && unseen.length > 1 ? chain.keyOf(last) : chain.avoiding(unseen.join()), over);
 }

@@ -263,7 +263,7 @@ describe("a replacement", () => {
 
   test("avoids the first key if the cluster of any lost server is dark", async () => {
     const { keys } = await allocate({ us: has(ended("a")) }, { excludeServers: ["a", "b"] }, fromClient());
-    expect(keys).toEqual([keyAfter("a,b")]);
+    expect(keys).toEqual([keyAfter("b")]);
   });
 
   test("avoids the first key if the only lost server is in a dark cluster, whatever else has ended", async () => {
