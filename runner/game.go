@@ -6,8 +6,10 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -75,6 +77,10 @@ type game struct {
 	pid, code int
 	// Closed when the first process has exited, and when the last has.
 	exited, empty chan struct{}
+	// The holders of the ready port, if a script has started them.
+	belowScript atomic.Pointer[[]*process]
+	// SIGTERM has killed that script after they had exited, as with `kill 0`. Set before `exited` is closed.
+	hasLostCode bool
 	// Nil if the game has the runner's standard input.
 	input *os.File
 	// The container was told to stop.
@@ -111,8 +117,11 @@ func start(command []string, launch launch) (*game, error) {
 	started.pid = first.Pid
 	go func() {
 		defer close(started.empty)
-		reap(started.pid, func(code int) {
+		reap(started.pid, func(code int, signal syscall.Signal) {
 			started.code = code
+			// A game that the same signal has killed is still a zombie here.
+			games := started.belowScript.Load()
+			started.hasLostCode = signal == syscall.SIGTERM && games != nil && !slices.ContainsFunc(*games, (*process).exists)
 			close(started.exited)
 		})
 	}()

@@ -68,7 +68,7 @@ func say(format string, values ...any) {
 
 // endOutput completes the run's part of the log, once its processes have exited.
 func (game *game) endOutput(code int) {
-	isClean := code == 0 || slices.Contains(passedSignals, syscall.Signal(code-128))
+	isClean := code == 0 || code == exitCodeLost || slices.Contains(passedSignals, syscall.Signal(code-128))
 	mayRestart := isClean && !game.isLast && postOnce(fmt.Sprintf("run=%d&mayRestart", game.number)) != "exit"
 	showsSteps := len(game.log.lines) > 0 && (game.stopTarget != "" || code == codeOf(syscall.SIGKILL))
 	// The container runtime stamps a line when it ends, so an unfinished one would land in the next match's log.

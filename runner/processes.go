@@ -48,7 +48,7 @@ func adoptOrphans() error {
 }
 
 // reap returns when no child is left. It passes on the exit code of the given one, as a shell would report it.
-func reap(pid int, exited func(code int)) {
+func reap(pid int, exited func(code int, signal syscall.Signal)) {
 	for {
 		var status syscall.WaitStatus
 		reaped, err := syscall.Wait4(-1, &status, 0, nil)
@@ -58,10 +58,10 @@ func reap(pid int, exited func(code int)) {
 		case reaped != pid:
 		case status.Signaled():
 			pid = 0
-			exited(codeOf(status.Signal()))
+			exited(codeOf(status.Signal()), status.Signal())
 		default:
 			pid = 0
-			exited(status.ExitStatus())
+			exited(status.ExitStatus(), 0)
 		}
 	}
 }
@@ -222,6 +222,9 @@ func (p *process) is(other *process) bool {
 }
 
 func (p *process) isGone() bool { return !p.is(readStat(p.pid)) }
+
+// exists is true for a zombie too.
+func (p *process) exists() bool { return syscall.Kill(p.pid, 0) != syscall.ESRCH }
 
 func areGone(processes []*process) bool {
 	return !slices.ContainsFunc(processes, func(each *process) bool { return !each.isGone() })

@@ -13,6 +13,9 @@ import (
 // The game's own exit code is known only to its parent.
 const gameLostCode = 1
 
+// In place of 143, for a script whose `kill 0` has destroyed its game's exit code. src/api/core/container-exit.ts has the same.
+const exitCodeLost = 198
+
 // How long the remaining processes then get to stop. Their server may still be taking players.
 const gameLostGrace = 10 * time.Second
 
@@ -49,6 +52,12 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 		game.log.begin(running, game)
 		go game.stop(stopping, cmp.Or(game.stopSignal, signal))
 	}
+	result := func() int {
+		if game.result() != 0 && stoppedWith == 0 && game.hasLostCode {
+			return exitCodeLost
+		}
+		return game.result()
+	}
 	for exited := game.exited; ; {
 		select {
 		case <-exited:
@@ -57,10 +66,10 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 				game.terminate()
 				stop(signal)
 			} else if stoppedWith == 0 {
-				return game.result()
+				return result()
 			}
 		case <-game.empty:
-			return game.result()
+			return result()
 		case received := <-signals:
 			if signal := received.(syscall.Signal); game.isStoppedBy(signal) {
 				game.terminate()

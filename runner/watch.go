@@ -52,6 +52,7 @@ func (game *game) watch(ctx context.Context) bool {
 		if len(games) == 0 && len(socketEntries(game.port, "tcp", "udp")) == 0 {
 			continue
 		}
+		game.noteGames(games)
 		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, encode(tcp), encode(udp))) == "hold"
 	}
 	debug.FreeOSMemory()
@@ -59,6 +60,12 @@ func (game *game) watch(ctx context.Context) bool {
 		return false
 	}
 	return game.untilLost(ctx, games, known, protocols)
+}
+
+func (game *game) noteGames(games []*process) {
+	if len(games) > 0 && games[0].pid != game.pid {
+		game.belowScript.Store(&games)
+	}
 }
 
 // untilLost takes the processes of a time when the game was listening, and the protocols of its sockets.
@@ -116,6 +123,7 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 		missing, idle = missing+1, idle+1
 		// The holder of an open port may be hidden, as after a change of user.
 		if games = mainAmong(listenersAmong(all, game.port), all); len(games) > 0 || len(socketEntries(game.port, protocols...)) > 0 {
+			game.noteGames(games)
 			missing, idle, worked, wasIdle = 0, 0, 0, false
 		} else if worked < workChecks && (slices.ContainsFunc(all, follows) || launcherWorks(all)) {
 			idle, worked = 0, worked+1

@@ -7,6 +7,7 @@ import { Socket } from "node:net";
 import { constants } from "node:os";
 import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, isGone } from "#runtime/games/process-tree.ts";
@@ -23,6 +24,7 @@ import { nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import type { WrapperOptions } from "./options.ts";
 import { copyInput, openPipes } from "./pipes.ts";
+import { hasEndedItself, isLauncher } from "./script-exit.ts";
 import type { SdkReporter } from "./sdk-reporter.ts";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
@@ -61,6 +63,9 @@ export class GameProcess {
   /** The processes that listen on the game's port, if a script has started them. */
   #seen: readonly ProcessIdentity[] | undefined;
   #hadExited = false;
+  #isLauncher = false;
+  /** Decided at the first request to stop. */
+  #hasEndedItself: boolean | undefined;
   #isLost = false;
   #wasWarned = false;
 
@@ -151,6 +156,11 @@ export class GameProcess {
     return this.#stopping.signal;
   }
 
+  /** Call before the server is reported as ready. */
+  noteReady(): void {
+    this.#isLauncher = isLauncher(this.family.pid);
+  }
+
   /** Sends the drain signal, unless the game is already stopping. Returns whether it was sent. */
   warn(): boolean {
     if (this.#stopSignals || !this.#options.drainSignal) return false;
@@ -210,6 +220,7 @@ export class GameProcess {
     // In a terminal, SIGQUIT is the way out of a stop that hangs. A JVM prints its threads. Otherwise it can be an image's STOPSIGNAL.
     const mayBeStop = isStop || (signal === "SIGQUIT" && !isInTerminal() && !runsJava(this.family.pid));
     if (mayBeStop && !this.isStopping) this.#hadExited = this.#seen?.every(isGone) ?? false;
+    if (mayBeStop) this.#hasEndedItself ??= hasEndedItself(this.family.pid, this.#seen);
     if (mayBeStop && hasCustomStop(this.#options)) {
       this.#stop();
       return;
@@ -240,6 +251,10 @@ export class GameProcess {
     const code = status ?? codeOf(signal ?? "SIGKILL");
     const { drainSignal, normalExitCodes } = this.#options;
     if (code === 0 || normalExitCodes?.includes(code)) return { code, signal, cause: "Completed" };
+    if (signal === "SIGTERM" && this.#isLauncher && !this.#hadExited) {
+      this.#hasEndedItself ??= hasEndedItself(this.family.pid, this.#seen);
+      if (this.#hasEndedItself) return { code: EXIT_CODE_LOST, signal, cause: this.isStopping ? "Stopped" : "Crashed" };
+    }
     if (this.#stopSignals && (!signal || ["SIGTERM", ...this.#stopSignals].includes(signal)))
       return { code, signal, cause: "Stopped", hadExited: this.#hadExited };
     // A start script or a JVM reports the signal as an exit code.

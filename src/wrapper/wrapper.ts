@@ -56,6 +56,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
     // A game may finish loading before it acts on a request to stop. It must not be offered to players.
     if (game.isStopping) return;
     wasReady = true;
+    game.noteReady();
     await sdk.ready(signal);
     log("the server is Ready");
     players?.follow().catch(report);

@@ -31,10 +31,16 @@ export type StopFailure = "Crashed" | "Killed";
 const KILLED = 137;
 
 /**
+ * The wrapper, the runner and the keeper exit with this in place of 143 if SIGTERM kills a start script after its game has exited,
+ * as with `kill 0`. No signal, shell or system error gives this code.
+ */
+export const EXIT_CODE_LOST = 198;
+
+/**
  * Success, and death by a signal that asks a program to stop: HUP, INT, QUIT, USR1, USR2 or TERM. An image's `STOPSIGNAL` and
  * the wrapper's `--stop-signal` can replace SIGTERM.
  */
-const CLEAN_EXITS: ReadonlySet<number> = new Set([0, 129, 130, 131, 138, 140, 143]);
+const CLEAN_EXITS: ReadonlySet<number> = new Set([0, 129, 130, 131, 138, 140, 143, EXIT_CODE_LOST]);
 
 /** The kubelet reports these with an invented exit code. */
 export const isUnknownExit = ({ reason }: { readonly reason?: string }): boolean =>

@@ -1,5 +1,7 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
 import { closeSync, constants, existsSync, openSync, writeSync } from "node:fs";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
+import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
@@ -15,8 +17,15 @@ import {
 import type { Logger } from "#runtime/logger.ts";
 import { commandLineOf, firstChild, isAlive, isSuspended, nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
-import { type HostProcess, notesFileOf, type ProcessEnd, type RunContact, stdinFileOf } from "./process-host.ts";
-import { addNote, logStopSteps, logToRun, type RunNote, readNotes } from "./run-files.ts";
+import {
+  gameFileOf,
+  type HostProcess,
+  notesFileOf,
+  type ProcessEnd,
+  type RunContact,
+  stdinFileOf,
+} from "./process-host.ts";
+import { addNote, logStopSteps, logToRun, noteGame, type RunNote, readNotes } from "./run-files.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
 export const KEEPER_NAME = "stadion-keeper";
@@ -27,14 +36,18 @@ const HOLD_TRAP = "trap stadion_hold=yes ALRM";
 /**
  * The keeper traps signals instead of ignoring them, so that the child gets the default handlers. The subshell keeps the
  * keeper's own messages, such as "Terminated", out of the log. When a held command exits, the keeper suspends itself until
- * the agent has stopped the rest. The exit file is overwritten in place, which needs no new space. If that fails, the keeper exits with the child's code.
+ * the agent has stopped the rest. A script's `kill 0` reaches the keeper too, and has destroyed the exit code of a game that is gone.
+ * The exit file is overwritten in place, which needs no new space. If that fails, the keeper exits with the child's code.
  */
-export const KEEPER = `trap : HUP INT QUIT TERM USR1 USR2
-stadion_hold=
+export const KEEPER = `trap : HUP INT QUIT USR1 USR2
+stadion_hold= stadion_term=
+trap stadion_term=yes TERM
 ${HOLD_TRAP}
 exec 3>&2 2>/dev/null
 (exec "$@" >&3 2>&3 3>&-)
 s=$?
+[ $s = 143 ] && [ "$stadion_term" ] && [ ! "$stadion_hold" ] && read -r game <"${gameFileOf(`$${RUN_VARIABLE}`)}" &&
+  [ ! -e /proc/$game ] && s=${EXIT_CODE_LOST}
 [ "$stadion_hold" ] && { echo '{"exitCode":'$s'}' >>"${notesFileOf(`$${RUN_VARIABLE}`)}"; kill -STOP $$; }
 echo $s 1<>"$${RUN_VARIABLE}.exit" && kill -KILL 0
 exit $s`;
@@ -164,9 +177,11 @@ export class RunProcess implements HostProcess {
     if (isAlive(this.identity) && sendSignal(-this.identity.pid, "SIGKILL")) this.#wasKilled = true;
   }
 
-  async watch(port: number, graceMs: number): Promise<void> {
+  async watch(port: number, graceMs: number, target?: StopTarget): Promise<void> {
     const sighting = await sightGame({ tree: this.#tree, port });
     if (!sighting || this.#isWatched) return;
+    noteGame(this.runFile, sighting.games);
+    if (target === "Command") return;
     const watch = { ...sighting, port, graceMs };
     addNote(this.runFile, { watch });
     this.#follow(watch);
@@ -181,6 +196,7 @@ export class RunProcess implements HostProcess {
       clock: this.#clock,
       signal,
       isInMatch: async () => this.#contact?.reportGameExit(),
+      onGameSeen: (games) => noteGame(this.runFile, games),
       onGameExited: () => void this.#contact?.reportGameExit(),
       write: (text) => this.#write(text),
     }).then(

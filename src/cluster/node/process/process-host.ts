@@ -4,6 +4,7 @@
  * A *run* is one start of one container. It is named by its run file: a unique absolute path without extension. The host writes
  * `RUN.log` (standard output and error) and, at the exit, `RUN.exit`.
  */
+import type { StopTarget } from "#api/core/supervision.ts";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
 
@@ -63,8 +64,8 @@ export interface HostProcess {
   stop(request: StopRequest, onBypass?: () => void): void;
   /** Does nothing once `ended`. */
   kill(): void;
-  /** From now on, the run fails if the process that listens on the port exits and the main process does not. */
-  watch?(port: number, graceMs: number): Promise<void>;
+  /** From now on, the run fails if the process that listens on the port exits and the main process does not. With the target `Command`, it goes on. */
+  watch?(port: number, graceMs: number, target?: StopTarget): Promise<void>;
   setContact?(contact: RunContact): void;
   /** The pid of the container's command, if known. */
   mainProcess(): number | undefined;
@@ -122,6 +123,7 @@ export const exitFileOf = (runFile: string): string => `${runFile}.exit`;
 export const keeperFileOf = (runFile: string): string => `${runFile}.keeper`;
 export const stdinFileOf = (runFile: string): string => `${runFile}.stdin`;
 export const launchFileOf = (runFile: string): string => `${runFile}.launch`;
+export const gameFileOf = (runFile: string): string => `${runFile}.game`;
 export const notesFileOf = (runFile: string): string => `${runFile}.notes`;
 /** Takes the place of the run file for the hooks of a container that has several runs, so that what they start outlasts a run. */
 export const hooksFileOf = (runFile: string): string => runFile.replace(/\.\d+$/, ".hooks");

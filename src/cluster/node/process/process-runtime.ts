@@ -1,4 +1,5 @@
 /** Runs containers as operating-system processes. */
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { awaitsLaunch, isSupervised, type Launch, takenPortWarning } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { CommandError } from "#runtime/find-executable.ts";
@@ -50,6 +51,7 @@ export interface ProcessRuntimeOptions extends PrepareOptions {
 const CANNOT_EXECUTE = 126;
 const NOT_FOUND = 127;
 const START_ERROR = 128;
+const TERMINATED = 143;
 
 export function createProcessRuntime(options: ProcessRuntimeOptions): ContainerRuntime {
   return new ProcessRuntime(options);
@@ -157,7 +159,7 @@ class ProcessRuntime implements ContainerRuntime {
           onBypass,
         ),
       kill: () => process.kill(),
-      watchGame: (port, graceMs) => (launch?.stopTarget === "Command" ? undefined : process.watch?.(port, graceMs)),
+      watchGame: (port, graceMs) => process.watch?.(port, graceMs, launch?.stopTarget),
       setContact: (contact) => process.setContact?.(contact),
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),
@@ -179,7 +181,7 @@ class ProcessRuntime implements ContainerRuntime {
   ): Promise<ContainerEnd> {
     if (!end) return unknownEnd(this.#options.clock.now());
     const { exitCode, finishedAt } = end;
-    if (exitCode === 0 || launch?.normalExitCodes?.includes(exitCode))
+    if (exitCode === 0 || launch?.normalExitCodes?.includes(exitCode === EXIT_CODE_LOST ? TERMINATED : exitCode))
       return { exitCode: 0, reason: "Completed", finishedAt };
     const missing = exitCode === NOT_FOUND && program && (await missingInterpreter(program));
     if (missing) return { exitCode, reason: "StartError", message: missing, finishedAt };

@@ -1,11 +1,11 @@
 /** The files that a run leaves in the state folder. */
-import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
+import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { Sighting } from "#runtime/games/watch-game.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
-import { exitFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
+import { exitFileOf, gameFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
 
 /** The content of `RUN.keeper`, which only the portable host uses. */
 export interface KeeperRecord {
@@ -36,6 +36,15 @@ export interface RunNote {
 }
 
 export const addNote = (runFile: string, note: RunNote): void => append(notesFileOf(runFile), JSON.stringify(note));
+
+/** Tells the keeper which process is the game below a script. */
+export function noteGame(runFile: string, [game]: readonly ProcessIdentity[]): void {
+  try {
+    if (game) writeFileSync(gameFileOf(runFile), `${game.pid}\n`, { mode: 0o600 });
+  } catch {
+    // The keeper then reports the script's own exit code.
+  }
+}
 
 export const logToRun = (runFile: string, message: string): void => append(logFileOf(runFile), `stadion: ${message}`);
 

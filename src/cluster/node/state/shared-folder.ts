@@ -54,7 +54,8 @@ export async function removeSharedFolder(link: string): Promise<void> {
 /** The inode number keeps a copy of the state folder from claiming the folders of the original. */
 const prefixOf = (link: string): string => `stadion-pod-${statSync(dirname(link)).ino}-`;
 
-function targetOf(link: string): string | undefined {
+/** The folder that `link` records, if that still exists. */
+export function targetOf(link: string): string | undefined {
   if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink()) return undefined;
   const target = readlinkSync(link);
   const found = lstatSync(target, { throwIfNoEntry: false });

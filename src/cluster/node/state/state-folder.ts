@@ -11,16 +11,19 @@
  *     <folder>/pods/<uid>@<container>.<run>.context  environment for exec probes and hooks
  *     <folder>/pods/<uid>@<container>.<run>.launch  the order that started it, without the parameters
  *     <folder>/pods/<uid>@<container>.<run>.notes  which process is the game, and how far its stop has come
+ *     <folder>/pods/<uid>@<container>.<run>.game   that process's ID, for the keeper
  *     <folder>/pods/<uid>@<container>.<run>.keeper  how to find a running process again, on Windows and macOS
  *     <folder>/pods/<uid>@<volume>.volume/         a volume
  *     <folder>/pods/<uid>@shared                   link to TMPDIR, and to the other folders of a pod that runs as another user
  *     <folder>/pods/<uid>@tmp@shared               link to the files of TMPDIR, if they are not in /tmp (`temporary-folder.ts`)
  *     <folder>/failed-stops.json                   what the last stop of all pods reported (`shutdown.ts`)
  *     <folder>/ended/                              logs of deleted pods (`EndedLogs`)
+ *     <folder>/failed/<uid>/                       what a failed server wrote in its copied build (`FailedFiles`)
  *     <folder>/matches/                            logs of ended matches (`MatchLogs`)
  *
  * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
  */
+import { existsSync } from "node:fs";
 import { chmod, mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -29,6 +32,7 @@ import type { Termination } from "../pod/decide-restart.ts";
 import {
   contextFileOf,
   exitFileOf,
+  gameFileOf,
   keeperFileOf,
   launchFileOf,
   logFileOf,
@@ -36,7 +40,7 @@ import {
   stdinFileOf,
 } from "../process/process-host.ts";
 import { Rounds } from "../rounds.ts";
-import { canShareFolders, makeSharedFolder, removeSharedFolder } from "./shared-folder.ts";
+import { canShareFolders, makeSharedFolder, removeSharedFolder, targetOf } from "./shared-folder.ts";
 import { type OnDamaged, readJournal, StateJournal } from "./state-journal.ts";
 import { emptyFolder, placeTemporaryFolder } from "./temporary-folder.ts";
 
@@ -150,6 +154,13 @@ export class StateFolder implements PodStore {
     return folder;
   }
 
+  /** Where `makeScratchFolder` has put it, if it was called. */
+  findScratchFolder(uid: string, container: string): string {
+    const own = this.#fileOf(uid, container, "work");
+    const shared = !existsSync(own) && targetOf(join(this.#pods, safeName(uid) + SHARED_LINK));
+    return shared ? join(shared, `${safeName(container)}.work`) : own;
+  }
+
   /** Creates or empties the TMPDIR of a game whose working directory is `game`. */
   async makeTemporaryFolder(uid: string, container: string, game: string, group?: number): Promise<string> {
     if (!canShareFolders()) return emptyFolder(this.#fileOf(uid, container, "tmp.work"));
@@ -214,6 +225,7 @@ export class StateFolder implements PodStore {
       contextFileOf(runFile),
       launchFileOf(runFile),
       notesFileOf(runFile),
+      gameFileOf(runFile),
     ])
       await rm(file, { force: true });
   }
