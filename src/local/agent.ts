@@ -59,6 +59,8 @@ export interface AgentEndedPod {
   readonly serverUid?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
+  /** What a failed game wrote in its copied build. Without `folder`, none of it is kept. */
+  readonly files?: { readonly folder?: string | undefined; readonly omitted: number };
 }
 
 /** Whether the error means that an agent is listening but not responding. */

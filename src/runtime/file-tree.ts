@@ -31,7 +31,7 @@ export class NoRoomError extends Error {
 
 const MIB = 1024 * 1024;
 /** No copy takes this space, so that running games can save, and the cluster can write its database. */
-const RESERVE_BYTES = 256 * MIB;
+export const RESERVE_BYTES: number = 256 * MIB;
 const THREADS = 2;
 const threads = new Semaphore(THREADS);
 /** What the running copies of this process have yet to write. */

@@ -24,6 +24,7 @@ import type { StartHandlerContainer } from "./handler-container.ts";
 import { createHandlerRuntime } from "./handler-runtime.ts";
 import type { ImageResolver } from "./image-resolver.ts";
 import { EndedLogs } from "./logs/ended-logs.ts";
+import { FailedFiles } from "./logs/failed-files.ts";
 import { LogRotator } from "./logs/log-rotator.ts";
 import { MatchLogs, type WatchMatches } from "./logs/match-logs.ts";
 import { openMatchLog, openPodLog } from "./logs/pod-log.ts";
@@ -124,7 +125,8 @@ class ProcessNodeAgent implements NodeAgent {
         (file, error) => log.error({ file, error }, "Skipping corrupt pod state"),
         (error) => log.warn({ error }, "Leaving a mount point in the files of a deleted pod"),
       );
-      const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, clock, log });
+      const files = new FailedFiles(join(folder.path, "failed"));
+      const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, files, clock, log });
       const endedMatches = new EndedLogs({ path: join(folder.path, "matches"), folder, clock, log });
       try {
         await this.#runAll(folder, endedLogs, endedMatches, signal);

@@ -19,6 +19,7 @@ import { logFileOf } from "../process/process-host.ts";
 import type { PodRecord, StateFolder } from "../state/state-folder.ts";
 import { StateJournal } from "../state/state-journal.ts";
 import { lastBytes } from "./container-log.ts";
+import type { FailedFiles, KeptFiles } from "./failed-files.ts";
 import type { LogPlace } from "./log-parts.ts";
 
 export type EndingKind = "failedMatch" | "match" | "failed" | "other";
@@ -37,6 +38,8 @@ export interface EndedPod {
   /** Set if only this match's part of the log is kept, which ends at `logEnd`. `uid` then names the copy. */
   readonly match?: LoggedMatch;
   readonly logEnd?: LogPlace;
+  /** What a failed game wrote in its copied build. `list` adds the folder, while that is kept. */
+  readonly files?: KeptFiles & { readonly folder?: string | undefined };
   readonly kind: EndingKind;
   /** Milliseconds since the epoch. */
   readonly endedAt: number;
@@ -70,7 +73,9 @@ const EXPIRY_CHECK_MS = 3_600_000;
 export interface EndedLogsOptions {
   readonly path: string;
   /** Where the logs of existing pods are. */
-  readonly folder: Pick<StateFolder, "runFile">;
+  readonly folder: Pick<StateFolder, "runFile" | "findScratchFolder">;
+  /** Without it, only logs are kept. */
+  readonly files?: FailedFiles;
   readonly limits?: EndedLogLimits;
   readonly clock: Clock;
   readonly log: Logger;
@@ -117,8 +122,17 @@ export class EndedLogs implements Runnable {
     return this.#enqueue(async (index) => {
       if (index.get(record.uid)) return;
       const pod = await this.#copy(record);
-      if (pod) await this.#enter(pod, index);
+      if (pod) await this.#enter(await this.#withFiles(pod), index);
     });
+  }
+
+  async #withFiles(pod: EndedPod): Promise<EndedPod> {
+    const { folder, files: kept, log } = this.#options;
+    if (!pod.container || (pod.kind !== "failed" && pod.kind !== "failedMatch")) return pod;
+    const files = await kept
+      ?.keep(pod, folder.findScratchFolder(pod.uid, pod.container))
+      .catch((error: unknown) => log.warn({ error }, "Failed to keep the files of a failed server"));
+    return files ? { ...pod, files } : pod;
   }
 
   /** Keeps a part of one log. Never rejects. */
@@ -150,8 +164,16 @@ export class EndedLogs implements Runnable {
   /** Newest first. Includes every pod that was passed to `keep` before the call. */
   async list(): Promise<readonly EndedPod[]> {
     await this.#queue;
-    const all = Object.values(this.#usage).flatMap(({ pods }) => [...pods.values()]);
-    return all.filter((pod) => !this.#isExpired(pod)).sort((a, b) => b.endedAt - a.endedAt);
+    return this.#all()
+      .filter((pod) => !this.#isExpired(pod))
+      .map((pod) =>
+        pod.files ? { ...pod, files: { ...pod.files, folder: this.#options.files?.folderOf(pod.uid) } } : pod,
+      )
+      .sort((a, b) => b.endedAt - a.endedAt);
+  }
+
+  #all(): EndedPod[] {
+    return Object.values(this.#usage).flatMap(({ pods }) => [...pods.values()]);
   }
 
   /** The path of the copy of a run's log. */
@@ -193,6 +215,7 @@ export class EndedLogs implements Runnable {
     }
     // A crash can leave copies that were never indexed.
     for (const name of await readdir(path)) if (!listed.has(name)) await rm(join(path, name), { force: true });
+    await this.#options.files?.open(this.#all());
     await this.#prune(index);
     return index;
   }
@@ -235,6 +258,7 @@ export class EndedLogs implements Runnable {
       for (const pod of usage.pods.values()) {
         if (usage.pods.size <= budget.pods && usage.bytes <= budget.bytes && !this.#isExpired(pod)) break;
         for (const file of this.#filesOf(pod)) await rm(file, { force: true });
+        await this.#options.files?.remove(pod.uid);
         usage.pods.delete(pod.uid);
         usage.bytes -= sizeOf(pod);
         await index.delete(pod.uid);

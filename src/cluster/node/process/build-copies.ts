@@ -1,6 +1,6 @@
 /** Gives each container of a copied build its own files, as a container runtime does with an image. */
-import { existsSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
+import { existsSync, type Stats } from "node:fs";
+import { lstat, readdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type CopyOptions, copyTree, listTree, NoRoomError, type TreeEntry } from "#runtime/file-tree.ts";
@@ -15,6 +15,10 @@ interface Queue {
   entries?: readonly TreeEntry[];
 }
 
+const COPY = "build";
+/** It is written when the copy is complete. */
+const OUTER_PACKAGE = "package.json";
+
 export class BuildCopies {
   readonly #queues = new Map<string, Queue>();
 
@@ -23,7 +27,7 @@ export class BuildCopies {
    * snapshot or the space is missing, so that the start is retried without back-off.
    */
   async provide(snapshot: string, scratch: string, options: CopyOptions): Promise<string> {
-    const copy = join(scratch, "build");
+    const copy = join(scratch, COPY);
     if (existsSync(copy)) return copy;
     if (!existsSync(snapshot))
       throw new ContainerConfigError(
@@ -53,7 +57,39 @@ export class BuildCopies {
 
 /** Otherwise Node.js would take a game's module type from whichever project contains the data folder. */
 async function hideOuterPackage(scratch: string): Promise<void> {
-  const file = join(scratch, "package.json");
+  const file = join(scratch, OUTER_PACKAGE);
   await removeTree(file);
   await writeFile(file, "{}\n", { flag: "wx" });
+}
+
+export interface ChangedFile {
+  /** Absolute, and relative to the copy. */
+  readonly file: string;
+  readonly path: string;
+  readonly stats: Stats;
+}
+
+/**
+ * The regular files that were created or written in a scratch folder's copy. Follows no link, enters no other file system,
+ * and skips what it cannot read. It compares times, because the snapshot may be gone.
+ */
+export async function changedFiles(scratch: string): Promise<ChangedFile[]> {
+  const statOf = (file: string): Promise<Stats | undefined> => lstat(file).catch(() => undefined);
+  const [root, marker] = [await statOf(join(scratch, COPY)), await statOf(join(scratch, OUTER_PACKAGE))];
+  if (!root?.isDirectory() || !marker) return [];
+  const copiedAt = marker.mtimeMs;
+  // A copied file has the modification time of its original, which can be in the future. An unpacked one can have any.
+  const isChanged = ({ ctimeMs, mtimeMs, birthtimeMs }: Stats): boolean =>
+    ctimeMs >= copiedAt && (mtimeMs >= copiedAt || birthtimeMs > copiedAt);
+  const found: ChangedFile[] = [];
+  const visit = async (folder: string): Promise<void> => {
+    for (const name of await readdir(join(scratch, COPY, folder)).catch(() => [])) {
+      const [path, file] = [join(folder, name), join(scratch, COPY, folder, name)];
+      const stats = await statOf(file);
+      if (stats?.isDirectory() && stats.dev === root.dev) await visit(path);
+      else if (stats?.isFile() && isChanged(stats)) found.push({ file, path, stats });
+    }
+  };
+  await visit("");
+  return found;
 }
