@@ -2,6 +2,7 @@
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";
+import { restoreLoaderVariables } from "#runtime/loader-variables.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
 import { GameProcess } from "./game-process.ts";
 import type { WrapperOptions } from "./options.ts";
@@ -23,6 +24,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   // A stored fleet may have such a command, and must still start.
   const badStop = stopCommandProblem(options.stopCommand);
   if (badStop) log(`warning: ${badStop}`);
+  restoreLoaderVariables(process.env);
   const sdk = new SdkReporter(log);
   const { readyOnLog, readyOnPort, protocol, drainSignal, playersCommand } = options;
   const port = readyOnPort === true ? Number(process.env.PORT) : readyOnPort;

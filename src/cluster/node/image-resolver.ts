@@ -7,6 +7,8 @@ export interface ImageCommand {
    * for a variable of the container's environment, such as `$(PORT)`.
    */
   readonly command: readonly string[];
+  /** The command is this release's wrapper. */
+  readonly isWrapper?: boolean;
   /** The working directory. Default: an empty folder per container. */
   readonly cwd?: string;
   /** A folder that never changes. Each container starts in its own copy of it, and `cwd` is ignored. */

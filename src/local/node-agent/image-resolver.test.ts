@@ -61,6 +61,7 @@ test.each([
   const { images } = await open({ "stadion.local/game:1": { command: [node, wrapper, ...args], cwd: "/project" } });
   expect(await images.resolve("stadion.local/game:1")).toEqual({
     command: [process.execPath, "/stadion/dist/wrap.mjs", ...args],
+    isWrapper: true,
     cwd: "/project",
   });
 });

@@ -75,7 +75,8 @@ export function clusterImages(options: {
     if (!mapped) return isBuiltInImage(image) ? builtIn : undefined;
     const args = image.startsWith(RUN_IMAGE_PREFIX) && wrapperArguments(mapped);
     const command = args ? [...[process.execPath, wrapper].map(escapeDollars), ...args] : mapped.command;
-    return { ...mapped, command, ...(mapped.snapshot && { snapshotFolder: snapshotFolder(dataDir, mapped.snapshot) }) };
+    const snapshot = mapped.snapshot && { snapshotFolder: snapshotFolder(dataDir, mapped.snapshot) };
+    return { ...mapped, command, ...(args && { isWrapper: true }), ...snapshot };
   };
 
   return {

@@ -70,3 +70,9 @@ test("a reused server hosts the next match after one was ended", async () => {
   expect(await endOf("reused")).toBe("Completed MatchEnded");
   expect(await cluster.stadion("allocate reused --wait 30s")).toContain(server);
 });
+
+test.runIf(process.platform === "linux")("a game's LD_* variables reach the game, and not its wrapper", async () => {
+  const script = 'echo "up game=$LD_BIND_NOW wrapper=$(grep -zc ^LD_ /proc/$PPID/environ)"; exec sleep 600';
+  await cluster.stadion([..."run --name libs --ready-on-log up --env LD_BIND_NOW=1 -- sh -c".split(" "), script]);
+  expect(await cluster.stadion("logs fleet/libs")).toContain("up game=1 wrapper=0");
+});

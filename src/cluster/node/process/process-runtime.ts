@@ -4,6 +4,7 @@ import { awaitsLaunch, isSupervised, type Launch, takenPortWarning } from "#api/
 import type { Clock } from "#runtime/clock.ts";
 import { CommandError } from "#runtime/find-executable.ts";
 import { listeningSockets, onlyOnLoopback } from "#runtime/listening-ports.ts";
+import { hideLoaderVariables } from "#runtime/loader-variables.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import { SocketTable } from "#runtime/socket-table.ts";
@@ -88,12 +89,14 @@ class ProcessRuntime implements ContainerRuntime {
     const { host, folder } = this.#options;
     const { pod, container, run } = request;
     const { uid = "" } = pod.metadata;
-    const spawn = await prepareSpawn(request, image, this.#options, this.#copies);
+    const prepared = await prepareSpawn(request, image, this.#options, this.#copies);
     // A copy can take long. Its time must not count against the game's probes, and the pod may be stopping by now.
     const startedAt = image.snapshotFolder ? this.#options.clock.now() : undefined;
     if (image.snapshotFolder) request.signal?.throwIfAborted();
     await folder.prune(uid, container.name, run);
-    await saveExecContext(container, spawn, isSupervised(pod, container.name));
+    await saveExecContext(container, prepared, isSupervised(pod, container.name));
+    const hides = image.isWrapper && !container.command?.length;
+    const spawn = hides ? { ...prepared, environment: hideLoaderVariables(prepared.environment) } : prepared;
     const id = idOf(uid, container.name, run);
     if (!awaitsLaunch(pod, container.name))
       return { kind: "running", container: await this.#spawn(request, spawn, id), startedAt };
