@@ -86,6 +86,12 @@ type game struct {
 	// The container was told to stop.
 	isLast bool
 	log    stopLog
+	// The last known holder of the port.
+	seen atomic.Pointer[seenGame]
+	// The exit code of a game that was killed below its script during the stop.
+	killedWith atomic.Int32
+	// The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete.
+	isInterrupted atomic.Bool
 }
 
 func start(command []string, launch launch) (*game, error) {

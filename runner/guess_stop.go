@@ -1,6 +1,4 @@
-// This file stops a game that has no stopTarget, by guessing from program names and script text.
-// Its rules are frozen: each change that was tried lost another launcher's save. A new launcher needs a target.
-// src/runtime/games/guess-stop.ts has the same rules, and tests/game-table/ compares the two.
+// This file stops a game that has no stopTarget, as guess_plan.go plans it. src/runtime/games/guess-stop.ts takes the same steps.
 
 package main
 
@@ -12,23 +10,29 @@ import (
 	"time"
 )
 
-// For scripts that outlive both the game and a command that has exited by itself. A container runtime gives them no time.
-const leftoverTime = 3 * time.Second
+const (
+	// For scripts that outlive both the game and a command that the stop has neither ended nor left to finish.
+	// A container runtime gives them no time.
+	leftoverTime = 3 * time.Second
+	// What is left of the grace period for a game that its trap has probably signalled, in case it has not.
+	lastChance = 5 * time.Second
+)
 
-// round stops the processes that are most likely to have something to save.
+// round carries out one plan.
 type round struct {
 	stopper
-	games   []*process
-	isFirst bool
-	// The games are known by their port.
-	isCertain   bool
-	doubtEndsAt time.Time
-	// The launchers that get no signal, and are left to finish.
+	plan  plan
+	began time.Time
+	seen  seenGame
+	// The launchers that get no signal, unless they start the game again.
 	spared []*process
+	// The scripts that get no signal for as long as they run further steps.
+	finishing []*process
 }
 
-func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command []string) {
-	doubtEndsAt := time.Now().Add(game.grace / 2)
+// guessStop takes the last known holder of the port, or nil.
+func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command []string, seen *seenGame) {
+	began, wasCommandLeft := time.Now(), false
 	for isFirst, isGameOver := true, false; ctx.Err() == nil; isFirst = false {
 		all := descendants()
 		// Reading the kernel's socket tables takes longer than all the rest.
@@ -36,12 +40,17 @@ func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command 
 		if len(all) > 1 {
 			listeners = listenersAmong(all, game.gamePort())
 		}
-		likely := listeners
-		if len(likely) == 0 {
-			likely = filter(all, (*process).handlesAnyStop)
+		plan := planRound(all, listeners, game.pid, signal, isFirst, seen)
+		r := &round{stopper: stopper{ctx: ctx, run: game, all: all, signal: plan.signal}, plan: plan, began: began, seen: describeGames(plan.games, all)}
+		if isFirst && seen != nil && command == nil {
+			if r.finishing = plan.lateScripts(seen); len(r.finishing) > 0 {
+				r.seen, isGameOver, wasCommandLeft = *seen, true, find(r.finishing, game.pid) != nil
+				r.outlastLaunchers(forever)
+				continue
+			}
 		}
-		r := &round{stopper: stopper{ctx: ctx, run: game, all: all, signal: syscall.SIGTERM}, isFirst: isFirst, isCertain: len(listeners) > 0, doubtEndsAt: doubtEndsAt}
-		if isGameOver && find(all, game.pid) == nil && game.exitCode() != codeOf(syscall.SIGTERM) {
+		hasExited := find(all, game.pid) == nil
+		if isGameOver && hasExited && !wasCommandLeft && game.exitCode() != codeOf(syscall.SIGTERM) {
 			time.AfterFunc(leftoverTime, func() {
 				for _, each := range filter(all, func(p *process) bool { return p.isShell() || p.isIdle() }) {
 					_ = game.log.send(each, syscall.SIGKILL)
@@ -49,37 +58,68 @@ func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command 
 			})
 		}
 		// The game may have exited by itself, just as the stop began.
-		isGameOver = isGameOver || (isFirst && len(likely) == 0 && find(all, game.pid) == nil)
-		if r.games = mainAmong(likely, all); len(likely) == 0 {
-			r.games = mainAmong(all, all)
-		}
-		if isFirst || slices.ContainsFunc(r.games, func(each *process) bool { return each.handles(signal) }) {
-			r.signal = signal
-		}
-		for _, each := range r.games {
+		isGameOver = isGameOver || (isFirst && plan.evidence == merelyLeft && hasExited)
+		for _, each := range plan.games {
 			if isGameOver && each.ignores(r.signal) {
 				r.ask(each, syscall.SIGKILL)
 			}
 		}
-		game.log.follow(r.games...)
-		if isFirst && command != nil {
-			r.byCommand(command)
-		} else {
-			r.bySignal()
-		}
-		r.outlastLaunchers()
-		isGameOver = isGameOver || len(likely) > 0
+		r.carryOut(command)
+		wasCommandLeft = wasCommandLeft || find(r.finishing, game.pid) != nil
+		isGameOver = isGameOver || plan.evidence != merelyLeft
 		r.outlast(filter(all, isBusy), reactionTime)
 		sleep(ctx, firstPause)
 	}
 }
 
-func isBusy(p *process) bool { return !p.isIdle() }
+func (r *round) carryOut(command []string) {
+	r.run.log.follow(r.plan.games...)
+	r.keepAwake(r.plan.games)
+	if r.plan.isFirst && command != nil {
+		r.byCommand(command)
+	} else {
+		var deliveries []delivery
+		for _, game := range r.plan.games {
+			deliveries = append(deliveries, r.plan.delivery(game))
+		}
+		var running sync.WaitGroup
+		for _, each := range deliveries {
+			running.Add(1)
+			go func() {
+				defer running.Done()
+				r.deliver(each)
+			}()
+		}
+		running.Wait()
+	}
+	if r.plan.evidence == byPort {
+		r.outlastLaunchers(forever)
+	} else {
+		// A program that never listened may have been a step before the game.
+		r.outlastLaunchers(r.timeLeft(maybeAsked))
+	}
+}
+
+// timeLeft is the time until a game that may have had the signal gets it anyway.
+func (r *round) timeLeft(doubt doubt) time.Duration {
+	limit := r.run.grace / 2
+	if doubt == probablyAsked {
+		limit = max(limit, r.run.grace-lastChance)
+	}
+	return limit - time.Since(r.began)
+}
 
 func (r *round) byCommand(lines []string) {
+	games, paused := r.plan.games, []*process(nil)
+	if r.plan.evidence == byPort {
+		paused = scriptsAboveConsoles(games, r.all)
+	}
+	for _, each := range paused {
+		r.pause(each, true)
+	}
 	r.write(lines)
 	r.spared = filter(r.all, func(each *process) bool { return each.pid == r.run.pid })
-	for !r.until(func() bool { return areGone(r.games) || areGone(r.spared) }, reactionTime) {
+	for !r.until(func() bool { return areGone(games) || areGone(r.spared) }, reactionTime) {
 		// A console such as OpenTTD's leaves the other lines in its buffer until more input comes.
 		if len(lines) > 1 {
 			r.run.pressEnter()
@@ -87,145 +127,144 @@ func (r *round) byCommand(lines []string) {
 	}
 	// A script may have passed the command on without waiting.
 	if slices.ContainsFunc(r.spared, func(p *process) bool { return p.isShell() || p.isRelay() }) {
-		r.until(func() bool { return slices.ContainsFunc(r.games, (*process).isGone) }, time.Until(r.doubtEndsAt))
+		r.until(func() bool { return slices.ContainsFunc(games, (*process).isGone) }, r.timeLeft(maybeAsked))
 	}
-}
-
-func (r *round) bySignal() {
-	var deliveries sync.WaitGroup
-	for _, game := range r.games {
-		deliveries.Add(1)
-		go func() {
-			defer deliveries.Done()
-			r.deliver(game)
-		}()
-	}
-	deliveries.Wait()
+	r.noteExitsBelow(paused, games)
+	r.resume(paused...)
 }
 
 // deliver goes from the outermost launcher to the game, and ends at the first process that acts on the signal.
-func (r *round) deliver(game *process) {
-	path := pathTo(game, r.all, r.run.pid, r.signal)
-	launchers := filter(path[:len(path)-1], func(each *process) bool { return !each.isRelay() })
-	init := firstOf(path[:len(path)-1], (*process).signalsGroup)
-	childOf := func(launcher *process) *process { return path[slices.Index(path, launcher)+1] }
-	isLeftToFinish := func(each *process) bool {
-		return r.isFirst && r.isCertain && r.signal == syscall.SIGTERM && game.handles(r.signal) && each.runsExitTrapEarly(childOf(each))
-	}
-	survivor := firstOf(launchers, func(each *process) bool {
-		return !isLeftToFinish(each) && (each.catches(r.signal) || !each.isPassive(r.signal))
-	})
-	if init != nil && survivor != nil && survivor.sendsNoSignal() && len(filter(path, (*process).startsGroup)) == 1 {
-		launchers = []*process{init}
-	}
-	sparesLaunchers := r.isFirst && game.dependsOnLaunchers(r.all)
-	if r.isCertain {
+func (r *round) deliver(planned delivery) {
+	game, parent := planned.game, planned.parent
+	if r.plan.evidence == byPort {
 		r.holdOutput(game)
 	}
-	hasTrap := func(each *process) bool { return each == init || !each.isPassive(r.signal) }
-	for at, launcher := range launchers {
-		switch {
-		case isLeftToFinish(launcher):
-			r.mutex.Lock()
-			r.spared = append(r.spared, launcher)
-			r.mutex.Unlock()
-		case hasTrap(launcher):
-			r.entrust(launcher, childOf(launcher), game, init)
-		case sparesLaunchers:
-		case !areGone(filter(launchers[:at], hasTrap)):
+	if len(planned.steps) > 0 && planned.steps[0].action == finish && !planned.sparesLaunchers {
+		r.run.isInterrupted.Store(true)
+	}
+	var traps, deferred, finishing []*process
+	for _, step := range planned.steps {
+		switch launcher := step.launcher; {
+		case step.action == entrust:
+			traps = append(traps, launcher)
+			r.entrust(step, game)
+		case step.action == spare:
+			r.add(&r.spared, launcher)
+		case step.action == finish:
+			finishing = append(finishing, launcher)
+		case planned.sparesLaunchers:
+		case !areGone(traps):
 			// Its exit would start the trap before the game has saved.
-			defer r.ask(launcher, syscall.SIGTERM)
-		case launcher.catches(syscall.SIGTERM):
-			r.ask(launcher, r.signal)
+			deferred = append(deferred, launcher)
 		default:
-			// This keeps a loop from starting the game again.
-			r.ask(launcher, syscall.SIGTERM)
+			r.end(launcher, parent)
 		}
 		if game.isGone() {
-			return
+			break
 		}
 	}
-	if r.isFirst && game.handles(r.signal) && slices.ContainsFunc(launchers, func(each *process) bool { return each.isShell() && hasTrap(each) && !isLeftToFinish(each) }) {
+	if r.plan.isFirst && slices.ContainsFunc(traps, (*process).isShell) && game.handles(r.signal) && !game.isGone() {
 		r.run.log.warnOfBothSignalled()
 	}
-	r.ask(game, r.signal)
-	if !r.until(game.isGone, reactionTime) {
-		r.wake(game, game)
+	// A program that never listened, and has not stopped in good order, may have been a step before the game.
+	if code := r.signalGame(game, parent); r.plan.evidence == byPort || code == 0 {
+		r.add(&r.finishing, finishing...)
+	} else {
+		deferred = append(deferred, finishing...)
 	}
-	r.until(game.isGone, forever)
+	for _, each := range deferred {
+		r.ask(each, syscall.SIGTERM)
+	}
+	if parent != nil {
+		r.resume(parent)
+	}
+}
+
+func (r *round) add(list *[]*process, added ...*process) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	*list = append(*list, added...)
+}
+
+func (r *round) end(launcher, parent *process) {
+	if launcher == parent {
+		r.pause(parent, true)
+	}
+	if launcher.catches(syscall.SIGTERM) {
+		r.ask(launcher, r.signal)
+	} else {
+		r.ask(launcher, syscall.SIGTERM)
+	}
+}
+
+// signalGame returns when the game has exited, with its exit code or -1.
+func (r *round) signalGame(game, parent *process) int {
+	if !game.isGone() {
+		if parent != nil {
+			r.pause(parent, true)
+		}
+		r.ask(game, r.signal)
+	}
+	if !r.until(game.isGone, reactionTime) {
+		r.endSleepers(game, game)
+	}
+	if r.until(game.isGone, forever); parent == nil {
+		return -1
+	}
+	return r.noteExit(game)
 }
 
 // entrust lets a launcher stop the game in its own way. It returns when the game has exited, or needs the signal after all.
-// The init is one that signals the whole group.
-func (r *round) entrust(launcher, child, game, init *process) {
-	r.ask(launcher, r.signal)
-	isHeldUp := launcher.cannotRunTrap(child)
+func (r *round) entrust(trap step, game *process) {
+	launcher := trap.launcher
+	switch reaction := r.probe(launcher, game, trap.probed); {
+	case reaction == askedGame:
+		r.until(game.isGone, forever)
+		return
+	case reaction == blocked && trap.waitsOnlyForGame:
+		return
+	}
 	isOver := func() bool { return launcher.isGone() || game.isGone() }
-	if !r.until(isOver, reactionTime) && !r.wake(launcher, child) {
+	if !r.until(isOver, reactionTime) && !r.endSleepers(launcher, trap.child) {
 		hasReacted := func() bool {
 			newest := launcher.newestChild(descendants())
 			return newest == nil || r.isNew(newest)
 		}
-		for isWaiting := isHeldUp; isWaiting && !hasReacted(); isWaiting = !r.until(isOver, reactionTime) {
+		for isWaiting := trap.isHeldUp; isWaiting && !hasReacted(); isWaiting = !r.until(isOver, reactionTime) {
 			// What does not listen may be the script's work after its game, such as an upload.
 			if port := r.run.gamePort(); port == 0 || slices.Contains(withoutWineserver(listenersAmong(r.all, port), r.all), game) {
 				return
 			}
 		}
 	}
-	// Below such an init, a script may be waiting for a game that it has not asked.
-	if init == nil || launcher == init {
-		// After `game | tee &`, the script has the process ID of the logger, and so its trap stops only that.
-		loggers := filter(child.loggers(r.all), func(*process) bool { return launcher.killsOnlyLast() })
-		r.until(func() bool { return isOver() || slices.ContainsFunc(loggers, (*process).isGone) }, forever)
+	if trap.isTrusted {
+		r.until(func() bool { return isOver() || slices.ContainsFunc(trap.loggers, (*process).isGone) }, forever)
 	}
-	mayHaveAsked := (!isHeldUp && !launcher.onlyCleansUp()) || launcher.mayKillAny()
-	if !launcher.isShell() {
-		mayHaveAsked = launcher == init || r.hasActed(launcher, game)
+	if !r.mayHaveAsked(trap.doubt, game) && (!trap.endsInit || !launcher.isGone()) {
+		return
 	}
-	mayHaveAsked = mayHaveAsked || (init != nil && init.isDumbInit() && launcher.parent == init.pid && launcher.group == game.group && launcher.isGone())
+	if !launcher.isGone() {
+		trap.doubt = maybeAsked
+	}
 	// Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
-	if mayHaveAsked && !r.until(game.isGone, time.Until(r.doubtEndsAt)) {
+	if !r.until(game.isGone, r.timeLeft(trap.doubt)) {
 		say("%s has not stopped %s, which gets signal %d now: make it pass the signal on, and wait", launcher.name, game.name, r.signal)
 	}
 }
 
-// hasActed is false for a program that has died of the signal, because that has passed nothing on.
-func (r *round) hasActed(launcher, game *process) bool {
-	if slices.Contains(r.games, launcher) {
-		return false
+func (r *round) mayHaveAsked(doubt doubt, game *process) bool {
+	if doubt != askedIfSurvived {
+		return doubt != notAsked
 	}
 	r.until(func() bool { return game.isGone() || r.run.exitCode() >= 0 }, reactionTime)
 	return r.run.exitCode() != codeOf(r.signal) && r.run.exitCode() != codeOf(syscall.SIGTERM)
 }
 
-// wake ends a tail or sleep that has started after the game, and keeps a shell from its trap. It returns whether there was one.
-func (r *round) wake(shell, game *process) (wasIdle bool) {
-	for _, each := range r.all[slices.Index(r.all, game)+1:] {
-		if shell.isShell() && shell.handles(r.signal) && each.parent == shell.pid && each.isIdle() && !each.isInBackground() {
-			r.ask(each, syscall.SIGTERM)
-			wasIdle = true
-		}
+// endSleepers returns whether there was one.
+func (r *round) endSleepers(shell, game *process) bool {
+	sleepers := r.plan.sleepers(shell, game)
+	for _, each := range sleepers {
+		r.ask(each, syscall.SIGTERM)
 	}
-	return wasIdle
-}
-
-// outlastLaunchers lets a script make a backup after its game, but not wait for a leftover tail.
-func (r *round) outlastLaunchers() {
-	awaited := filter(slices.Concat(r.asked, r.spared), isBusy)
-	// The end of any other sleep could start a scheduled job.
-	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(awaited, each.parent) != nil })
-	for !r.outlast(awaited, reactionTime) {
-		all := descendants()
-		// A loop has started the game again. The next round signals both.
-		if !areGone(r.spared) && len(listenersAmong(filter(all, r.isNew), r.run.gamePort())) > 0 {
-			return
-		}
-		if slices.ContainsFunc(all, (*process).mayPrompt) {
-			r.run.pressEnter()
-		}
-		for _, each := range slices.Concat(sleeps, filter(all, (*process).idlesForever)) {
-			r.ask(each, syscall.SIGTERM)
-		}
-	}
+	return len(sleepers) > 0
 }

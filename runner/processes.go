@@ -23,6 +23,10 @@ const (
 
 type process struct {
 	pid, parent, group, startTime int
+	// As in proc(5), such as "S" or "T".
+	state string
+	// The first changes with each exec, and the second with each child that the process has waited for.
+	stackAddress, childFaults int
 	// The leader of its session, if that has a terminal.
 	terminalOwner int
 	// Bit masks of signals.
@@ -118,6 +122,7 @@ func readStat(pid int) *process {
 		return nil
 	}
 	found := &process{pid: pid, parent: field(4), group: field(5), startTime: field(22), awaited: field(32), ignored: field(33), caught: field(34)}
+	found.state, found.stackAddress, found.childFaults = fields[0], field(28), field(11)
 	if field(7) != 0 {
 		found.terminalOwner = field(6)
 	}
@@ -146,13 +151,54 @@ func descendants() []*process {
 
 func (p *process) file(name string) string { return fmt.Sprintf("/proc/%d/%s", p.pid, name) }
 
-func (p *process) readCommand() {
+// read is empty if the process has exited.
+func (p *process) read(name string) string {
+	var text []byte
+	_ = p.withAccess(func() (err error) {
+		text, err = os.ReadFile(p.file(name))
+		return err
+	})
+	return string(text)
+}
+
+// children is cheaper than descendants, for checks that must be quick. It suits a shell, which has one thread.
+func (p *process) children() (children []*process) {
+	for word := range strings.FieldsSeq(p.read(fmt.Sprintf("task/%d/children", p.pid))) {
+		pid, _ := strconv.Atoi(word)
+		if child := readStat(pid); child != nil {
+			child.readName()
+			children = append(children, child)
+		}
+	}
+	return children
+}
+
+func (p *process) offspring() (all []*process) {
+	for _, child := range p.children() {
+		all = slices.Concat(all, []*process{child}, child.offspring())
+	}
+	return all
+}
+
+// hasState takes letters of proc(5).
+func (p *process) hasState(letters string) bool {
+	now := readStat(p.pid)
+	return p.is(now) && strings.Contains(letters, now.state)
+}
+
+func (p *process) isSuspended() bool { return p.hasState("T") }
+
+func (p *process) readName() {
 	line, _ := os.ReadFile(p.file("cmdline"))
 	words := strings.Split(string(line), "\x00")
 	if path.Base(words[0]) == "busybox" && len(words) > 1 {
 		words = words[1:]
 	}
 	p.name, p.args = path.Base(words[0]), words[1:]
+}
+
+func (p *process) readCommand() {
+	p.readName()
 	_ = p.withAccess(func() (err error) {
 		p.input, _ = os.Readlink(p.file("fd/0"))
 		p.output, err = os.Readlink(p.file("fd/1"))
@@ -185,12 +231,7 @@ func (p *process) readCommand() {
 
 // hasVariable looks for the start of an entry, such as "NAME=".
 func (p *process) hasVariable(start string) bool {
-	var entries []byte
-	_ = p.withAccess(func() (err error) {
-		entries, err = os.ReadFile(p.file("environ"))
-		return err
-	})
-	return strings.Contains("\x00"+string(entries), "\x00"+start)
+	return strings.Contains("\x00"+p.read("environ"), "\x00"+start)
 }
 
 // openFiles returns the target of each descriptor.

@@ -1,5 +1,4 @@
-// This file tells a game from its launchers and helpers. src/runtime/games/roles.ts has the same rules.
-// They are frozen, like those of guess_stop.go.
+// This file tells a game from its launchers and helpers. src/runtime/games/decide-roles.ts has the same rules.
 
 package main
 
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func hasPrefix(text string, prefixes ...string) bool {
@@ -26,6 +26,15 @@ func filter(processes []*process, keeps func(*process) bool) []*process {
 
 func find(processes []*process, pid int) *process {
 	return firstOf(processes, func(each *process) bool { return each.pid == pid })
+}
+
+func every(processes []*process, holds func(*process) bool) bool {
+	return len(filter(processes, holds)) == len(processes)
+}
+
+// among returns the processes that an earlier list has too.
+func among(all, earlier []*process) []*process {
+	return filter(all, func(p *process) bool { return slices.ContainsFunc(earlier, p.is) })
 }
 
 func firstOf(processes []*process, matches func(*process) bool) *process {
@@ -106,6 +115,18 @@ func (p *process) idlesForever() bool {
 	})
 }
 
+func (p *process) sleepsBeyond(limit time.Duration) bool {
+	if p.name != "sleep" || len(p.args) == 0 {
+		return false
+	}
+	seconds, _ := strconv.ParseFloat(strings.TrimSuffix(p.args[0], "s"), 64)
+	return strings.TrimRight(p.args[0], "mhd") != p.args[0] || seconds > limit.Seconds()
+}
+
+func (p *process) command() string { return p.name + " " + strings.Join(p.args, " ") }
+
+func isBusy(p *process) bool { return !p.isIdle() }
+
 func (p *process) hasInput() bool { return p.input != "" && p.input != os.DevNull }
 
 func wordsOf(text string) []string {
@@ -173,11 +194,33 @@ func (p *process) mayTrap(name, number string) bool {
 	return p.loadsCode()
 }
 
+func (p *process) loopsAndSleeps() bool { return p.uses("while") && p.uses("sleep") }
+
+// runsOnce is true for a script that ends by itself after its game. A loop over options or lines does not start the game again.
+func (p *process) runsOnce() bool {
+	parts := strings.Split(p.script, "while ")
+	rest := process{script: parts[0]}
+	for _, part := range parts[1:] {
+		condition := part
+		if hasPrefix(part, "IFS=") {
+			_, condition, _ = strings.Cut(part, " ")
+		}
+		if !hasPrefix(condition, "getopts ", "read ") {
+			rest.script += "while "
+		}
+		rest.script += part
+	}
+	return p.script != "" && !rest.uses("while") && !rest.uses("until")
+}
+
+// canFinish is true for a script that can go on after its game without starting it again. A loop can be ended when it sleeps.
+func (p *process) canFinish() bool { return p.runsOnce() || p.loopsAndSleeps() }
+
 // runsExitTrapEarly is true for a bash that would run its trap on EXIT at once, and can be left to run it after its child.
 // With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
 func (p *process) runsExitTrapEarly(child *process) bool {
 	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() && !p.usesConsole() &&
-		(!p.uses("while") || !p.uses("sleep"))
+		!p.loopsAndSleeps()
 }
 
 // mayPrompt is true for a script that can be waiting for the Enter key.
@@ -271,6 +314,29 @@ func (p *process) ancestors(all []*process) []*process {
 func (p *process) dependsOnLaunchers(all []*process) bool {
 	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || each.isDumbInit() }) ||
 		slices.ContainsFunc(p.ancestors(all), func(each *process) bool { return each.reads(p.output) || each.isNodeLauncher() })
+}
+
+// canPause is true for a launcher that can be suspended while the games save.
+func (p *process) canPause(games, all []*process) bool {
+	// Parents such as sudo and script would suspend themselves too.
+	if parent := find(all, p.parent); parent != nil && !parent.isShell() && !parent.isInit() {
+		return false
+	}
+	// Any pipe but the game's input may carry its output, and would fill up.
+	return !slices.ContainsFunc(p.inputPipes(), func(link string) bool {
+		return !slices.ContainsFunc(games, func(game *process) bool { return game.input == link }) &&
+			slices.ContainsFunc(all, func(other *process) bool { return other.writesTo(link) })
+	})
+}
+
+// scriptsAboveConsoles returns the parents of the games that read a stop command by themselves.
+// Any other script may have to pass the command on.
+func scriptsAboveConsoles(games, all []*process) []*process {
+	return filter(all, func(p *process) bool {
+		return p.isShell() && slices.ContainsFunc(games, func(game *process) bool {
+			return game.parent == p.pid && game.hasInput() && game.input == p.input && !game.isInBackground()
+		}) && p.canPause(games, all)
+	})
 }
 
 func (p *process) newestChild(all []*process) (child *process) {

@@ -1,5 +1,5 @@
 // This file stops a game as its stopTarget declares, and then stops what is left. It uses no script text.
-// src/runtime/games/declared-stop.ts has the same rules, and tests/game-table/ compares the two.
+// src/runtime/games/decide-declared-stop.ts has the same rules, and tests/game-table/ compares the two.
 
 package main
 
@@ -7,42 +7,25 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strings"
-	"sync"
 	"syscall"
-	"time"
 )
 
 const (
 	targetCommand = "Command"
 	targetGame    = "Game"
-	// How long a script gets to run its trap, and a logger to copy the last lines.
-	reactionTime = time.Second
-	forever      = time.Duration(1 << 62)
 )
-
-// stopper signals the processes of a run, and waits for them.
-type stopper struct {
-	ctx context.Context
-	run *game
-	// The processes at its start.
-	all    []*process
-	signal syscall.Signal
-
-	mutex sync.Mutex
-	asked []*process
-}
 
 // stop returns when the context ends, which must be before another game starts.
 func (game *game) stop(ctx context.Context, signal syscall.Signal) {
 	s := &stopper{ctx: ctx, run: game, signal: signal}
+	s.wake(descendants())
 	switch game.stopTarget {
 	case targetCommand:
 		s.stopThroughCommand()
 	case targetGame:
 		s.stopGameDirectly()
 	default:
-		game.guessStop(ctx, signal, game.stopCommand)
+		game.guessStop(ctx, signal, game.stopCommand, game.seen.Load())
 	}
 }
 
@@ -78,13 +61,20 @@ func (s *stopper) stopGamesThenLaunchers() {
 		isAbove := func(game *process) bool { return slices.Contains(game.ancestors(s.all), p) }
 		return !slices.Contains(games, p) && (p.pid == s.run.pid || slices.ContainsFunc(games, isAbove))
 	})
-	// A paused loop cannot start the game again. A stop command may need its script to pass it on.
-	paused := filter(launchers, func(p *process) bool { return s.run.stopCommand == nil && s.canPause(p, games) })
+	paused := filter(launchers, func(p *process) bool { return (p.isShell() || p.onlyWaits()) && p.canPause(games, s.all) })
+	if s.run.stopCommand != nil {
+		paused = scriptsAboveConsoles(games, s.all)
+	}
 	for _, each := range paused {
-		_ = s.run.log.send(each, syscall.SIGSTOP)
+		s.pause(each, true)
 	}
 	askedBefore := slices.Clone(s.asked)
 	s.request(games, games)
+	s.noteExitsBelow(paused, games)
+	if s.run.stopCommand != nil {
+		s.resume(paused...)
+		paused = nil
+	}
 	// The innermost goes first, so that an init or su outlasts a script's backup.
 	for _, each := range slices.Backward(launchers) {
 		// This script has run its trap on TERM, and carried on.
@@ -128,6 +118,7 @@ func (s *stopper) findGames(fallback func() []*process) []*process {
 		s.holdOutput(each)
 	}
 	s.run.log.follow(games...)
+	s.keepAwake(games)
 	return games
 }
 
@@ -155,19 +146,6 @@ func (p *process) onlyWaits() bool {
 		}
 	}
 	return !p.isRelay() && p.isPassive(syscall.SIGTERM) && !p.ignores(syscall.SIGTERM) && len(links) > 0
-}
-
-// canPause is true for a launcher that the game does not need while it saves.
-func (s *stopper) canPause(p *process, games []*process) bool {
-	// Parents such as sudo and script would suspend themselves too.
-	if parent := find(s.all, p.parent); (!p.isShell() && !p.onlyWaits()) || (parent != nil && !parent.isShell() && !parent.isInit()) {
-		return false
-	}
-	// Any pipe but the game's input may carry its output, and would fill up.
-	return !slices.ContainsFunc(p.inputPipes(), func(link string) bool {
-		return !slices.ContainsFunc(games, func(game *process) bool { return game.input == link }) &&
-			slices.ContainsFunc(s.all, func(other *process) bool { return other.writesTo(link) })
-	})
 }
 
 // request writes the stop command, or else signals the targets. It returns when the games have exited.
@@ -227,58 +205,11 @@ func (s *stopper) stopLeftovers() {
 			for _, each := range slices.Concat(filter(all, (*process).isIdle), mainAmong(listenersAmong(all, s.run.gamePort()), all)) {
 				s.terminate(each)
 			}
-			for _, each := range all {
-				_ = each.send(syscall.SIGCONT)
-			}
+			s.resume(all...)
 			for _, each := range filter(roots, func(p *process) bool { return p.ignores(syscall.SIGTERM) && !s.isNew(p) }) {
 				_ = s.run.log.send(each, syscall.SIGKILL)
 			}
 		}
 		sleep(s.ctx, firstPause)
-	}
-}
-
-// terminate sends SIGTERM, and ends a pause.
-func (s *stopper) terminate(p *process) {
-	if s.ask(p, syscall.SIGTERM); s.ctx.Err() == nil {
-		_ = p.send(syscall.SIGCONT)
-	}
-}
-
-func (s *stopper) write(lines []string) {
-	// The command is not logged, because it may contain a password.
-	s.run.log.note("wrote the stop command")
-	if _, err := s.run.input.WriteString(strings.Join(lines, "\n") + "\n"); err != nil && !areGone(s.all) {
-		say("cannot write the stop command: %v", err)
-	}
-}
-
-// until returns false after the timeout. It checks often at first, because most games exit at once.
-func (s *stopper) until(isDone func() bool, timeout time.Duration) bool {
-	started := time.Now()
-	for pause := firstPause; !isDone() && sleep(s.ctx, pause); pause = min(2*pause, stoppingPause) {
-		if time.Since(started) >= timeout {
-			return isDone()
-		}
-	}
-	return true
-}
-
-func (s *stopper) outlast(processes []*process, timeout time.Duration) bool {
-	return s.until(func() bool { return areGone(processes) }, timeout)
-}
-
-func (s *stopper) isNew(p *process) bool { return !slices.ContainsFunc(s.all, p.is) }
-
-// ask signals a process, unless it has had a signal already.
-func (s *stopper) ask(p *process, signal syscall.Signal) {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
-	if s.ctx.Err() != nil || slices.ContainsFunc(s.asked, p.is) {
-		return
-	}
-	s.asked = append(s.asked, p)
-	if err := s.run.log.send(p, signal); err != nil {
-		say("%v", err)
 	}
 }

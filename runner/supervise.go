@@ -28,6 +28,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 	defer stopWatching()
 	ordered, lost := make(chan struct{}, 1), make(chan struct{}, 1)
 	go awaitStop(running, game.number, ordered)
+	go game.follow(watching)
 	go func() {
 		if game.port != 0 && game.watch(watching) {
 			lost <- struct{}{}
@@ -80,7 +81,8 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 			}
 		case <-lost:
 			say("the game has exited, but the command that started it is still running")
-			go game.guessStop(running, syscall.SIGTERM, nil)
+			stopWatching()
+			go game.guessStop(running, syscall.SIGTERM, nil, nil)
 			select {
 			case <-game.empty:
 			case <-time.After(gameLostGrace):
@@ -107,10 +109,14 @@ func (game *game) isStoppedBy(signal syscall.Signal) bool {
 }
 
 func (game *game) result() int {
-	if slices.Contains(game.normalExitCodes, strconv.Itoa(game.exitCode())) {
+	code := cmp.Or(int(game.killedWith.Load()), game.exitCode())
+	if code == 0 && game.isInterrupted.Load() {
+		code = codeOf(syscall.SIGTERM)
+	}
+	if slices.Contains(game.normalExitCodes, strconv.Itoa(code)) {
 		return 0
 	}
-	return game.exitCode()
+	return code
 }
 
 // terminate makes this run the last.

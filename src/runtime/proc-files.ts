@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
+import { uptime } from "node:os";
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -19,6 +20,10 @@ interface Stat {
   readonly session: number;
   readonly hasTerminal: boolean;
   readonly hasExited: boolean;
+  /** Grows with each child that the process has waited for. */
+  readonly childFaults: number;
+  /** Changes when the process replaces its program, because the kernel chooses it at random. */
+  readonly stackAddress: number;
   /** Of a zombie, as a shell would report it. */
   readonly exitCode: number | undefined;
   /** Bit masks of signals. */
@@ -28,6 +33,9 @@ interface Stat {
   /** Clock ticks since the machine started: no two processes with one pid share it. */
   readonly startTime: string;
 }
+
+/** The present time, in the unit of a start time. */
+export const ticksSinceBoot = (): number => Math.floor(uptime() * 100);
 
 const RESOURCE_ERRORS: ReadonlySet<string | undefined> = new Set(["EMFILE", "ENFILE", "ENOMEM"]);
 
@@ -62,6 +70,8 @@ export function readStat(pid: number): Stat | undefined {
     hasTerminal: field(7) !== 0,
     // A process whose main thread has exited looks like a zombie.
     hasExited: "ZX".includes(state) && field(20) <= 1,
+    childFaults: field(11),
+    stackAddress: field(28),
     blocked: field(32),
     ignored: field(33),
     caught: field(34),

@@ -11,7 +11,7 @@ import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, isGone } from "#runtime/games/process-tree.ts";
-import { ASSUMED_GRACE_MS, declaredPortsIn } from "#runtime/games/stop-request.ts";
+import { ASSUMED_GRACE_MS, declaredPortsIn, exitCodeAfter } from "#runtime/games/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
@@ -137,7 +137,8 @@ export class GameProcess {
         // The game may still be saving after its launcher has exited.
         await this.#game.finish();
         stdin?.destroy();
-        resolve(exit);
+        const corrected = exitCodeAfter(exit.code, this.#game.verdict);
+        resolve(corrected === exit.code ? exit : this.#exit(corrected, null));
       }),
     );
     if (hasOwnGroup(options)) killGroupWithWrapper(child, this.exited);
@@ -182,7 +183,7 @@ export class GameProcess {
       port,
       graceMs: ASSUMED_GRACE_MS,
       clock: systemClock,
-      signal,
+      signal: AbortSignal.any([signal, this.stopping]),
       write: this.#write,
     };
     const sighting = await sightGame(options);

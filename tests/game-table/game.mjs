@@ -13,6 +13,8 @@ function note(event) {
   appendFileSync(new URL(EVENTS, import.meta.url), `${event}\n`);
 }
 
+const suspend = () => process.kill(process.pid, "SIGSTOP");
+
 let isSaving = false;
 function stop(request) {
   note(request);
@@ -21,6 +23,9 @@ function stop(request) {
   // More than a pipe holds.
   if (flags.chatty) for (let line = 0; line < 3000; line++) writeSync(1, `${"saving ".repeat(14)}\n`);
   if (flags.hang) return;
+  if (flags.killed) process.kill(process.pid, "SIGKILL");
+  // As a script that suspends an idle game would do.
+  if (flags["suspends-again"]) suspend();
   setTimeout(
     () => {
       note("saved");
@@ -66,12 +71,16 @@ function crash() {
 }
 
 const listen = () => createSocket("udp4").bind(Number(PORT), GAME_HOST);
-const socket = listen();
+const socket = flags.loads ? createSocket("udp4") : listen();
+if (flags.loads) appendFileSync("loading", "");
 if (flags.wine) socket.on("listening", startWineserver);
 if (flags.announce) socket.on("listening", () => console.log("listening"));
 const actions = {
   crash,
   finish: () => process.exit(0),
+  leave: () => process.exit(0),
+  quit: () => stop("quit"),
+  suspend,
   close: () => socket.close(() => flags.reopen && setTimeout(listen, 11_000)),
 };
 socket.on("message", (text, { port, address }) => socket.send("ok", port, address, () => actions[text]?.()));

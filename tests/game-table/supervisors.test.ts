@@ -90,7 +90,7 @@ describe.runIf(goVersion())("the runner", () => {
     const limits = game.changesUser ? ["setpriv", "--bounding-set=-all,+setuid,+setgid", "--inh-caps=-all"] : [];
     const command = [...limits, runner, "launch", `${game.graceSeconds}`];
     const { stop, end } = startProgram(game, cleanup, command, { ...env, PORT: `${port}` });
-    await listens.promise;
+    if (game.action !== "load") await listens.promise;
     return { address: local(port), stop: game.containerSignal ? stop : () => stops.resolve("stop"), end };
   });
 });
@@ -152,7 +152,7 @@ describe("the wrapper", () => {
     if (stopTarget) flags.push(`--stop-target=${stopTarget}`);
     const command = [...WRAPPER, "--ready-on-port", ...flags, "--"];
     const started = startProgram(game, cleanup, command, { ...env, ...(await secondPort(game)), PORT: `${port}` });
-    await started.program.prints(/is Ready/);
+    if (game.action !== "load") await started.program.prints(/is Ready/);
     return { ...started, address: local(port) };
   });
 });

@@ -30,8 +30,13 @@ export interface Row {
   readonly graceSeconds?: number;
   /** A restart takes most of the ten seconds that a fleet allows a quickly starting game. */
   readonly restartsSlowly?: true;
-  /** What the game does during its match. After `close`, it has no listener, and is stopped later. */
-  readonly action?: "crash" | "finish" | "close";
+  /**
+   * What the game does during its match. `crash` and `finish` end that. After the others, it is stopped: `close` leaves it without
+   * a listener, `leave` is an exit that the stop follows at once, and with `load` it has never listened.
+   */
+  readonly action?: "crash" | "finish" | "close" | "leave" | "load" | "suspend";
+  /** The supervisor must report the game's exit code in place of its script's. */
+  readonly needsExitCode?: true;
   /** What the game and its script note. By default, the game gets SIGTERM once, and saves. */
   readonly events?: readonly string[];
   /** Default `Clean`. */
@@ -45,6 +50,9 @@ export function whyNotFor(supervisor: SupervisorName, row: Row): string | undefi
   if (row.hasTerminal && isOneOf("local cluster", "portable host")) return "its games outlive any terminal";
   if (row.end && row.graceSeconds && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
   if (row.hasSecondPort && isOneOf("portable host", "dev")) return "its test declares only one port";
+  if (row.action === "load" && !isOneOf("runner", "wrapper")) return "its test waits for the port";
+  if (row.needsExitCode && isOneOf("portable host", "dev")) return "it reports the command's exit code";
+  if (row.action === "leave" && supervisor === "portable host") return "only Linux shows who holds a port";
   const needsWatch = row.action === "crash" || (row.action === "finish" && row.launch);
   if (needsWatch && supervisor === "dev") return "a debugger outlives its game";
   if (needsWatch && supervisor === "portable host") return "only Linux shows who holds a port";
@@ -61,6 +69,9 @@ export const FILES: Readonly<Record<string, string>> = {
   options: "while getopts v flag; do :; done\n./game --save-ms=1500",
   loop: "while :; do ./game --save-ms=1500; sleep 10; done",
   stop: "kill -HUP `cat pid$PPID`",
+  upload: '[ "$1" ] || set 2\nsleep "$1" && ./note uploaded',
+  heartbeat: "while :; do date >beat; sleep 1; done",
+  rcon: `exec "$NODE" -e 'const udp = dgram.createSocket("udp4"); udp.send(process.argv[1], +process.env.PORT, "127.0.0.1", () => udp.close())' "$1"`,
   // Like a display server or a database.
   helper: "trap './note helper stopped; exit' TERM\nsleep 600 & wait",
 };

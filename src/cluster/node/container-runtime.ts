@@ -54,6 +54,8 @@ export interface LiveContainer {
   waitForPort?(condition: Omit<PortCondition, "family">): Promise<{ readonly isLoopback: boolean } | undefined>;
   /** From now on, the container fails if the process that listens on the port exits below a script that lives on. */
   watchGame?(port: number, graceMs: number): Promise<void> | undefined;
+  /** From now on, notes which process holds the port, so that a stop can tell the game from a later step. */
+  followGame?(port: number): void;
   setContact?(contact: RunContact): void;
   /** Variables that a handler container adds to every other container. */
   readonly environment?: Readonly<Record<string, string>>;

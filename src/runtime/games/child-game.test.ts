@@ -43,14 +43,14 @@ test("the command's process and exit code are known at the right times", async (
   expect([game.first(), game.exitCode()]).toEqual([undefined, 0]);
 });
 
-test("a stop lasts until a game that has outlived its script has saved", async () => {
+test("a stop lasts until a helper that has outlived its script has exited", async () => {
   const { game, record } = await start("./helper &\n./game");
   expect(await record(() => game.stop({}))).toEqual({
-    "0": "TERM start, TERM game",
-    "2": "saved",
+    "0": "STOP start, TERM game",
+    "2": "saved, CONT start",
     "3": "TERM helper, done",
   });
-  expect(game.exitCode()).toBe(143);
+  expect(game.exitCode()).toBe(0);
 });
 
 test("a repeated request is ignored", async () => {
@@ -91,7 +91,7 @@ test("the game's target and ports apply to a stop, whose steps are kept for its 
 test("without a target, the steps are only reported", async () => {
   const { game, steps, record } = await start("./game");
   await record(() => game.stop({}));
-  expect(steps[0]).toContain("sending SIGTERM");
+  expect(steps[0]).toContain("sending SIGSTOP");
   expect(game.steps).toEqual([]);
 });
 

@@ -2,9 +2,12 @@
 import type { ChildProcess } from "node:child_process";
 import { processesWith, readStat } from "../proc-files.ts";
 import { exitCodeOf, sendSignal } from "../processes.ts";
+import type { SeenGame } from "./decide-guessed-stop.ts";
+import { entryOf } from "./decide-roles.ts";
+import { followGame } from "./follow-game.ts";
 import { membersOf, type ProcessTree } from "./process-tree.ts";
 import { stopGame } from "./stop-game.ts";
-import { entryOf, type StopOptions, type StopRequest } from "./stop-request.ts";
+import type { StopOptions, StopRequest, StopVerdict } from "./stop-request.ts";
 
 /** On Linux, the process name of a wrapper that forwards SIGTERM. Earlier releases expect the whole group to get it. */
 export const WRAPPER_NAME = "stadion-wrap";
@@ -19,16 +22,26 @@ interface ChildGameOptions
 export class ChildGame implements ProcessTree {
   /** The steps of a stop with a target, for the end of the game's log. */
   readonly steps: string[] = [];
+  verdict: StopVerdict = {};
   readonly #child: ChildProcess;
   readonly #options: ChildGameOptions;
   /** Signals that need not mean a stop, and whether the whole process group has had each. */
   readonly #passed = new Map<NodeJS.Signals, boolean>();
   readonly #stops = new Map<NodeJS.Signals | "command", Promise<void>>();
+  readonly #playing = new AbortController();
+  #seen: SeenGame | undefined;
 
   constructor(child: ChildProcess, options: ChildGameOptions) {
     this.#child = child;
     this.#options = options;
+    const { port, target, clock } = options;
+    if (port && !target)
+      void followGame({ tree: this, port, clock, signal: this.#playing.signal, onSeen: this.#onSeen });
   }
+
+  readonly #onSeen = (seen: SeenGame): void => {
+    this.#seen = seen;
+  };
 
   first(): number | undefined {
     return this.exitCode() === undefined ? this.#child.pid : undefined;
@@ -50,14 +63,18 @@ export class ChildGame implements ProcessTree {
     // Another signal is a new request, because a debugger carries on after SIGINT, and a JVM after SIGQUIT.
     const kind = request.command?.length ? "command" : signal;
     if (this.#stops.has(kind)) return false;
+    this.#playing.abort();
     const { port, declaredPorts, target } = this.#options;
     const complete = { port, declaredPorts, target, signal, ...request };
     const onStep = (line: string): void => {
       if (complete.target) this.steps.push(line);
       this.#options.onStep?.(line);
     };
-    const stopped = stopGame(complete, { ...this.#options, onStep, tree: this, asked });
-    this.#stops.set(kind, stopped);
+    const onVerdict = (part: StopVerdict): void => {
+      this.verdict = { ...this.verdict, ...part };
+    };
+    const own = { tree: this, asked, seen: this.#seen, onSeen: this.#onSeen, onStep, onVerdict };
+    this.#stops.set(kind, stopGame(complete, { ...this.#options, ...own }));
     return true;
   }
 
@@ -78,6 +95,7 @@ export class ChildGame implements ProcessTree {
 
   /** Call after the first process has exited. If that was part of a stop, resolves once the others have exited too. */
   async finish(): Promise<void> {
+    this.#playing.abort();
     for (const [signal, hadGroup] of this.#passed) {
       if (this.#stops.size > 0 || (!hadGroup && this.exitCode() !== exitCodeOf(null, signal))) continue;
       const group = readStat(process.pid)?.group;

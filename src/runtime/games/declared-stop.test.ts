@@ -192,7 +192,7 @@ describe("the target Game", () => {
     expect(await stop(`${BACKS_UP}\n./loop`, {}, files)).toEqual({
       "0": "STOP start, STOP loop, TERM game",
       "2": "saved, TERM loop, CONT loop",
-      "3": "STOP start, STOP loop, TERM game",
+      "3": "STOP loop, TERM game",
       "5": "saved, HUP loop, CONT loop, TERM start, CONT start",
       "6": "Enter",
       "7": "Enter",
@@ -359,8 +359,8 @@ describe("the target Game", () => {
 
     test("a stop command does not wait for a shard that cannot hear it", async () => {
       expect(await stop("./shard --port=7001 &\n./game --console", { ...PORTS, ...QUIT })).toEqual({
-        "0": "input: quit",
-        "2": "saved",
+        "0": "STOP start, input: quit",
+        "2": "saved, CONT start",
         "3": "TERM shard",
         "5": "shard saved, done",
       });
@@ -397,8 +397,8 @@ describe("the target Game", () => {
 
     test("a loop that starts the game again gets SIGTERM, and so does that game", async () => {
       expect(await stop("while :; do ./game --console; done", QUIT)).toEqual({
-        "0": "input: quit",
-        "2": "saved",
+        "0": "STOP start, input: quit",
+        "2": "saved, CONT start",
         "4": "TERM start, TERM game",
         "6": "saved, done",
       });
@@ -406,8 +406,8 @@ describe("the target Game", () => {
 
     test("a trap is not kept waiting by that game", async () => {
       expect(await stop("trap 'echo backup; exit' TERM\nwhile :; do ./game --console; done", QUIT)).toEqual({
-        "0": "input: quit",
-        "2": "saved",
+        "0": "STOP start, input: quit",
+        "2": "saved, CONT start",
         "4": "TERM start",
         "5": "TERM game",
         "7": "saved, backup, done",
@@ -489,7 +489,7 @@ describe("the target Game", () => {
 
     test("a paused one is resumed", async () => {
       const { machine, stop } = await startContainer("python --forwards -- ./helper &\nexec ./game");
-      machine.find("helper").signal("SIGSTOP");
+      machine.clock.after(3001, () => machine.find("helper").signal("SIGSTOP"));
       expect(await stop({ target: "Game" })).toEqual({
         "0": "TERM game",
         "2": "saved",

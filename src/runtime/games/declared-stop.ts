@@ -1,201 +1,123 @@
-/**
- * Stops a game as its stop target declares, and then stops what is left. It uses no script text.
- * `runner/stop.go` has the same rules, and `tests/game-table/` compares the two.
- */
-import { sendSignal } from "../processes.ts";
+/** Stops a game as its stop target declares, and then stops what is left. `runner/stop.go` takes the same steps. */
+import { decideObstacles, decidePauses, decideRoles, isBusy, type Roles } from "./decide-declared-stop.ts";
+import { entryOf, has, idlesForever, isIdle, isShell, type Member, mainAmong } from "./decide-roles.ts";
 import { holdOutput } from "./hold-output.ts";
-import {
-  descriptorsOf,
-  inputPipesOf,
-  isGone,
-  isShell,
-  linkOf,
-  listenersAmong,
-  type Member,
-  membersOf,
-} from "./process-tree.ts";
-import { ancestorsOf, handlesAnyStop, idlesForever, isIdle, isInit, isPassive, isRelay, mainAmong } from "./roles.ts";
-import { ask, entryOf, pollUntil, REACTION_MS, type Stop, type StopRequest, writeCommand } from "./stop-request.ts";
+import { filesOf, listenersAmong, membersOf } from "./process-tree.ts";
+import type { Stopper } from "./stopper.ts";
 
-/** The processes that the run had when the stop began, oldest first. */
-interface Plan extends Stop, StopRequest {
-  readonly all: readonly Member[];
-  readonly games: readonly Member[];
-  readonly launchers: readonly Member[];
+export async function stopThroughCommand(stop: Stopper): Promise<void> {
+  const roles = await findRoles(stop);
+  const command = roles.all.filter(({ pid }) => pid === stop.options.tree.first());
+  stop.wake(roles.all, roles.games, []);
+  await requestStop(command, roles, stop);
+  while (!(await stop.exitSoon(command))) stop.pressEnter();
+  await stopLeftovers(roles, stop);
 }
 
-const isBusy = (member: Member): boolean => !isIdle(member);
-const has = (members: readonly Member[], pid: number): boolean => members.some((each) => each.pid === pid);
-
-export async function stopThroughCommand(request: StopRequest, stop: Stop): Promise<void> {
-  // Without a listener, any program could be the game.
-  const plan = await planStop(request, stop, (all) => all.filter((each) => isBusy(each) && !isShell(each)));
-  const first = stop.tree.first();
-  const command = plan.all.filter(({ pid }) => pid === first);
-  await requestStop(command, plan);
-  while (!(await exitSoon(command, plan))) stop.write?.("\n");
-  await stopLeftovers(plan);
-}
-
-export async function stopGameDirectly(request: StopRequest, stop: Stop): Promise<void> {
-  let plan = await planStop(request, stop, likelyGames);
-  await stopGamesThenLaunchers(plan);
+export async function stopGameDirectly(stop: Stopper): Promise<void> {
+  let roles = await findRoles(stop);
+  await stopGamesThenLaunchers(roles, stop);
   // A loop has started the game again. The steps are repeated once, and a script that has survived SIGTERM gets SIGHUP.
-  if (!request.command?.length && (await restartedGames(plan)).length > 0) {
-    plan = await planStop(request, stop, likelyGames, new Set());
+  if (!stop.request.command?.length && addedTo(roles, (await stop.snapshot(roles.all)).listeners).length > 0) {
+    roles = await findRoles(stop, new Set());
     await stopGamesThenLaunchers(
-      plan,
-      plan.launchers.filter((each) => isShell(each) && stop.asked.has(entryOf(each))),
+      roles,
+      stop,
+      roles.launchers.filter((each) => isShell(each) && stop.hasAsked(each)),
     );
   }
-  await stopLeftovers(plan);
+  await stopLeftovers(roles, stop);
 }
 
-async function restartedGames({ tree, all, port }: Plan): Promise<Member[]> {
-  const added = (await membersOf(tree, all)).filter(({ pid }) => !has(all, pid));
-  return added.length > 0 ? listenersAmong(added, port) : [];
-}
-
-function likelyGames(all: Member[]): Member[] {
-  const handlers = all.filter((each) => !isShell(each) && handlesAnyStop(each));
-  return mainAmong(handlers.length > 0 ? handlers : all.filter(isBusy), all);
+/**
+ * Each role is noted, because a node agent that restarts during the stop must resume the same launchers, and must not take
+ * a backup for the game.
+ */
+async function findRoles(stop: Stopper, notes: Stopper["notes"] = stop.notes): Promise<Roles> {
+  const { request, options, steps } = stop;
+  const snapshot = await stop.snapshot();
+  if (!notes.has("planned")) {
+    const ports = new Set(request.target === "Game" && !request.command?.length ? request.declaredPorts : []);
+    const holders = await Promise.all(
+      [...ports].map((each) => (each === request.port ? [] : listenersAmong(snapshot.all, each))),
+    );
+    const { all, games, launchers } = decideRoles(snapshot, [...new Set(holders.flat())], request);
+    for (const each of all)
+      notes.add(`${games.includes(each) ? "game" : launchers.includes(each) ? "launcher" : "helper"} ${entryOf(each)}`);
+    notes.add("planned");
+  }
+  const withRole = (...roles: string[]): Member[] =>
+    snapshot.all.filter((each) => roles.some((role) => notes.has(`${role} ${entryOf(each)}`)));
+  const [all, games] = [withRole("game", "launcher", "helper"), withRole("game")];
+  for (const each of games) holdOutput(each, all, options.clock, options.log);
+  steps.begin(all);
+  steps.follow(games);
+  return { all, games, launchers: withRole("launcher") };
 }
 
 /** `loops` are the scripts that have run their trap on TERM, and carried on. */
-async function stopGamesThenLaunchers(plan: Plan, loops: readonly Member[] = []): Promise<void> {
-  const bySignal = !plan.command?.length;
-  // A paused loop cannot start the game again. A stop command may need its script to pass it on.
-  const paused = plan.launchers.filter((each) => bySignal && canPause(each, plan));
-  for (const each of paused) plan.steps.send(each, "SIGSTOP");
-  await requestStop(plan.games, plan);
+async function stopGamesThenLaunchers(roles: Roles, stop: Stopper, loops: readonly Member[] = []): Promise<void> {
+  const { all, games, launchers } = roles;
+  const hasCommand = Boolean(stop.request.command?.length);
+  const paused = decidePauses(roles, hasCommand, filesOf(process.pid));
+  stop.wake(all, games, paused);
+  for (const each of paused) await stop.pause(each);
+  await requestStop(games, roles, stop);
+  for (const each of games) if (has(paused, each.parent)) stop.noteExit(each);
+  if (hasCommand) for (const each of paused) stop.resume(each);
   // The innermost goes first, so that an init or su outlasts a script's backup.
-  for (const each of [...plan.launchers].reverse()) {
-    if (loops.includes(each)) plan.steps.send(each, "SIGHUP");
-    if (paused.includes(each)) terminate(each, plan);
-    else if (bySignal && !(await exitSoon([each], plan))) {
+  for (const each of [...launchers].reverse()) {
+    if (loops.includes(each)) stop.steps.send(each, "SIGHUP");
+    if (!hasCommand && paused.includes(each)) stop.terminate(each);
+    else if (!hasCommand && !(await stop.exitSoon([each]))) {
       // The launcher may read the output of a game that it has just started.
-      for (const game of await restartedGames(plan)) holdOutput(game, plan.all, plan.clock, plan.log);
-      terminate(each, plan);
+      const now = await stop.snapshot(all);
+      for (const game of addedTo(roles, now.listeners)) holdOutput(game, now.all, stop.options.clock, stop.options.log);
+      stop.terminate(each);
     }
-    if (!(await outlastLauncher(each, plan))) break;
+    if (!(await outlastLauncher(each, roles, stop))) break;
   }
 }
 
-/**
- * The games are the holders of the port, or else the fallback. Each role is noted in `asked`, because a node agent that
- * restarts during the stop must resume the same launchers, and must not take a backup for the game.
- */
-async function planStop(
-  request: StopRequest,
-  stop: Stop,
-  fallback: (all: Member[]) => Member[],
-  asked: Stop["asked"] = stop.asked,
-): Promise<Plan> {
-  const { tree, steps, clock, log } = stop;
-  const members = await membersOf(tree);
-  if (!asked.has("planned")) {
-    const listeners = mainAmong(await listenersAmong(members, request.port), members);
-    const games = listeners.length > 0 ? listeners : fallback(members);
-    if (request.target === "Game" && !request.command?.length)
-      games.push(...(await gamesBeside(games, members, request)));
-    const above = games.flatMap((each) => ancestorsOf(each, members));
-    for (const each of members) {
-      // A daemon has lost its parent, so the command counts as a launcher in any case.
-      const isLauncher = above.includes(each) || each.pid === tree.first();
-      asked.add(`${games.includes(each) ? "game" : isLauncher ? "launcher" : "helper"} ${entryOf(each)}`);
-    }
-    asked.add("planned");
-  }
-  const withRole = (...roles: string[]): Member[] =>
-    members.filter((each) => roles.some((role) => asked.has(`${role} ${entryOf(each)}`)));
-  const [all, games] = [withRole("game", "launcher", "helper"), withRole("game")];
-  for (const each of games) holdOutput(each, all, clock, log);
-  steps.begin(all);
-  steps.follow(games);
-  return { ...stop, ...request, all, games, launchers: withRole("launcher") };
-}
-
-/** The holders of the other declared ports, such as a second shard. A game's launchers and children keep their roles. */
-async function gamesBeside(games: readonly Member[], all: readonly Member[], request: StopRequest): Promise<Member[]> {
-  const { port, declaredPorts = [], signal = "SIGTERM" } = request;
-  const ports = [...new Set(declaredPorts)].filter((each) => each !== port);
-  const holders = new Set((await Promise.all(ports.map((each) => listenersAmong(all, each)))).flat());
-  const isRelated = (member: Member): boolean =>
-    games.some(
-      (game) => game === member || ancestorsOf(game, all).includes(member) || ancestorsOf(member, all).includes(game),
-    );
-  return mainAmong([...holders], all).filter((each) => !each.ignores(signal) && !isRelated(each));
-}
-
-/** True for a program that has no handler, and no file through which it could serve its game. */
-function onlyWaits(member: Member): boolean {
-  if (isRelay(member) || !isPassive(member, "SIGTERM") || member.ignores("SIGTERM")) return false;
-  const descriptors = descriptorsOf(member);
-  const isInherited = (each: string): boolean => Number(each) <= 2 || linkOf(member, each) === linkOf(process, each);
-  return descriptors.length > 0 && descriptors.every(isInherited);
-}
-
-/** True for a launcher that the game does not need while it saves. */
-function canPause(member: Member, { all, games }: Plan): boolean {
-  const parent = all.find(({ pid }) => pid === member.parent);
-  // Parents such as sudo and script would suspend themselves too.
-  if (!(isShell(member) || onlyWaits(member)) || (parent && !isShell(parent) && !isInit(parent))) return false;
-  // Any pipe but the game's input may carry its output, and would fill up.
-  const outputs = all.flatMap((each) => [each.output, linkOf(each, "2")]);
-  return !inputPipesOf(member).some((link) => outputs.includes(link) && !games.some(({ input }) => input === link));
-}
+const addedTo = ({ all }: Roles, members: readonly Member[]): Member[] => members.filter(({ pid }) => !has(all, pid));
 
 /** Writes the stop command, or else signals the targets. Resolves when the games have exited. */
-async function requestStop(targets: readonly Member[], plan: Plan): Promise<void> {
-  const { all, games, command = [], signal = "SIGTERM" } = plan;
-  if (command.length > 0) writeCommand(command, plan);
-  else for (const each of targets) ask(each, signal, plan);
-  while (!(await exitSoon(games, plan))) {
+async function requestStop(targets: readonly Member[], { all, games }: Roles, stop: Stopper): Promise<void> {
+  const { command = [], signal = "SIGTERM" } = stop.request;
+  if (command.length > 0) stop.writeCommand();
+  else for (const each of targets) stop.ask(each, signal);
+  while (!(await stop.exitSoon(games))) {
     // A console such as OpenTTD's leaves the other lines in its buffer until more input comes.
-    if (command.length > 1) plan.write?.("\n");
+    if (command.length > 1) stop.pressEnter();
     // A script that has outlived its game cannot run its trap during a tail.
-    for (const each of all.filter(idlesForever)) if (has(games.filter(isShell), each.parent)) terminate(each, plan);
+    for (const each of all)
+      if (idlesForever(each, all) && has(games.filter(isShell), each.parent)) stop.terminate(each);
   }
 }
 
 /** Lets a launcher work after its game. Resolves with false if the game has been started again. */
-async function outlastLauncher(launcher: Member, plan: Plan): Promise<boolean> {
-  const isNew = ({ pid }: Member): boolean => !has(plan.all, pid);
-  while (!(await exitSoon([launcher], plan))) {
-    const all = await membersOf(plan.tree, plan.all);
-    if ((await listenersAmong(all.filter(isNew), plan.port)).length > 0) return false;
-    plan.write?.("\n");
-    const children = all.filter(({ pid, parent }) => parent === launcher.pid && !has(plan.launchers, pid));
-    // A script that starts nothing is waiting for its helpers.
-    const isWaiting = isShell(launcher) && !children.some(isNew);
-    for (const each of all) if (idlesForever(each) || (isWaiting && children.includes(each))) terminate(each, plan);
+async function outlastLauncher(launcher: Member, roles: Roles, stop: Stopper): Promise<boolean> {
+  while (!(await stop.exitSoon([launcher]))) {
+    const { all, listeners } = await stop.snapshot(roles.all);
+    if (addedTo(roles, listeners).length > 0) return false;
+    stop.pressEnter();
+    for (const each of decideObstacles(launcher, all, roles)) stop.terminate(each);
   }
   return true;
 }
 
 /** Signals each process once its parent has exited, so that none gets the signal from both. */
-async function stopLeftovers(plan: Plan): Promise<void> {
-  await exitSoon(plan.all.filter(isBusy), plan);
-  for (let all = await membersOf(plan.tree, plan.all); all.length > 0; all = await membersOf(plan.tree, all)) {
+async function stopLeftovers(roles: Roles, stop: Stopper): Promise<void> {
+  const { tree } = stop.options;
+  await stop.exitSoon(roles.all.filter(isBusy));
+  for (let all = await membersOf(tree, roles.all); all.length > 0; all = await membersOf(tree, all)) {
     const roots = all.filter(({ parent }) => !has(all, parent));
-    for (const each of roots) terminate(each, plan);
-    if (await exitSoon(roots, plan)) continue;
+    for (const each of roots) stop.terminate(each);
+    if (await stop.exitSoon(roots)) continue;
     // A foreground command keeps a script from its trap, and so does a pause.
-    for (const each of [...all.filter(isIdle), ...mainAmong(await listenersAmong(all, plan.port), all)])
-      terminate(each, plan);
-    all.forEach(resume);
-    for (const each of roots) if (each.ignores("SIGTERM") && has(plan.all, each.pid)) plan.steps.send(each, "SIGKILL");
+    for (const each of [...all.filter(isIdle), ...mainAmong(await listenersAmong(all, stop.request.port), all)])
+      stop.terminate(each);
+    for (const each of all) stop.resume(each);
+    for (const each of roots) if (each.ignores("SIGTERM") && has(roles.all, each.pid)) stop.steps.send(each, "SIGKILL");
   }
-}
-
-const exitSoon = (members: readonly Member[], { clock }: Stop): Promise<boolean> =>
-  pollUntil(() => members.every(isGone), clock, REACTION_MS);
-
-function terminate(member: Member, stop: Stop): void {
-  ask(member, "SIGTERM", stop);
-  resume(member);
-}
-
-function resume(member: Member): void {
-  if (!isGone(member)) sendSignal(member.pid, "SIGCONT");
 }

@@ -22,22 +22,22 @@ describe("a script without a trap", () => {
 
   test("the script gets the signal before the game, so that its loop ends", async () => {
     expect(await stop("while :; do ./inner; done")).toEqual({
-      "0": "TERM start, TERM inner, TERM game",
-      "2": "saved, done",
+      "0": "TERM start, STOP inner, TERM game",
+      "2": "saved, CONT inner, done",
     });
   });
 
   test("the loop ends with another stop signal too, which bash would survive", async () => {
     expect(await stop("while :; do ./game; done", { signal: "SIGINT" })).toEqual({
-      "0": "TERM start, INT game",
-      "2": "saved, done",
+      "0": "STOP start, TERM start, INT game",
+      "2": "saved, CONT start, done",
     });
   });
 
   test("a script that ignores the signal runs its remaining commands", async () => {
     expect(await stop("trap '' TERM\n./game\n./upload 5")).toEqual({
-      "0": "TERM start, TERM game",
-      "2": "saved",
+      "0": "STOP start, TERM start, TERM game",
+      "2": "saved, CONT start",
       "7": "upload finished, done",
     });
   });
@@ -49,7 +49,7 @@ describe("a script without a trap", () => {
   test("a script that owns the game's terminal is spared", async () => {
     const { machine, command, stop } = await startContainer("./game\necho backup");
     machine.find("game").terminalOwner = command.pid;
-    expect(await stop()).toEqual({ "0": "TERM game", "2": "saved, backup, done" });
+    expect(await stop()).toEqual({ "0": "STOP start, TERM game", "2": "saved, CONT start, backup, done" });
   });
 
   test("a logger gets no signal, and has a second to copy the last lines", async () => {
@@ -60,8 +60,8 @@ describe("a script without a trap", () => {
       return 0;
     };
     expect(await stop("./game | tee log", {}, { tee })).toEqual({
-      "0": "TERM start, TERM game",
-      "2": "saved, logged, done",
+      "0": "STOP start, TERM game",
+      "2": "saved, CONT start, logged, done",
     });
   });
 
@@ -104,8 +104,8 @@ describe("a script with a trap", () => {
   test("gets a second, and then the game in its foreground is signalled", async () => {
     expect(await stop(`${BACKS_UP}\n./game`)).toEqual({
       "0": "TERM start",
-      "1": "warning, TERM game",
-      "3": "saved",
+      "1": "warning, STOP start, TERM game",
+      "3": "saved, CONT start",
       "6": "backup, done",
     });
   });
@@ -130,14 +130,19 @@ describe("a script with a trap", () => {
     const game = machine.find("game");
     game.files.delete(3);
     machine.clock.after(3500, () => game.listen("UDP/7000"));
-    expect(await stop()).toEqual({ "0": "TERM start", "4": "warning, TERM game", "6": "saved", "9": "backup, done" });
+    expect(await stop()).toEqual({
+      "0": "TERM start",
+      "4": "warning, STOP start, TERM game",
+      "6": "saved, CONT start",
+      "9": "backup, done",
+    });
   });
 
   test("has its game signalled after a second if no port is known", async () => {
     expect(await stop(`${BACKS_UP}\n./game`, { port: undefined })).toEqual({
       "0": "TERM start",
-      "1": "warning, TERM game",
-      "3": "saved",
+      "1": "warning, STOP start, TERM game",
+      "3": "saved, CONT start",
       "6": "backup, done",
     });
   });
@@ -145,7 +150,7 @@ describe("a script with a trap", () => {
   test("causes no warning if the game has no handler to run twice", async () => {
     expect(await stop(`${BACKS_UP}\n./game --no-handler`)).toEqual({
       "0": "TERM start",
-      "1": "TERM game",
+      "1": "STOP start, TERM game, CONT start",
       "4": "backup, done",
     });
   });
@@ -176,9 +181,9 @@ describe("a script with a trap", () => {
   test("is not started early by the end of an inner loop", async () => {
     expect(await stop(`${BACKS_UP}\n./loop`, {}, { loop: "while :; do ./game; sleep 10; done" })).toEqual({
       "0": "TERM start",
-      "1": "warning, TERM game",
-      "3": "saved, TERM loop",
-      "6": "backup, TERM sleep, done",
+      "1": "warning, STOP loop, TERM game",
+      "3": "saved, CONT loop, STOP loop, TERM loop, TERM sleep, CONT loop",
+      "6": "backup, done",
     });
   });
 
@@ -193,8 +198,8 @@ describe("a script with a trap", () => {
   test("keeps a tail that feeds the game's console", async () => {
     expect(await stop(`${BACKS_UP}\ntail -f console | ./game`)).toEqual({
       "0": "TERM start",
-      "1": "warning, TERM game",
-      "3": "saved",
+      "1": "warning, STOP start, TERM game",
+      "3": "saved, CONT start",
       "4": "TERM tail",
       "7": "backup, done",
     });
@@ -217,7 +222,7 @@ describe("a script with a trap", () => {
 
   test("is not forgotten when it has lost its parent and the run's variable", async () => {
     const trapping = "trap 'kill $g; wait $g; read key; echo backup' TERM\n./game & g=$!\nwait";
-    const { machine, stop } = await startContainer("./trapping", { trapping });
+    const { machine, stop } = await startContainer("while :; do ./trapping; done", { trapping });
     machine.find("trapping").env = {};
     expect(await stop()).toEqual({ "0": "TERM start, TERM trapping", "2": "saved", "3": "Enter, backup, done" });
   });
@@ -263,8 +268,8 @@ describe("a trap that exits before the game", () => {
   test("does not cost the save by ending the logger", async () => {
     expect(await stop(forwards("./game | tee log").replace("wait $g", "wait"), { graceMs: 8000 })).toEqual({
       "0": "TERM start",
-      "4": "log: bash has not stopped game, which gets SIGTERM now, warning, TERM game",
-      "6": "saved, log: Saved, done",
+      "4": "log: bash has not stopped game, which gets SIGTERM now, warning, STOP start, TERM game",
+      "6": "saved, log: Saved, CONT start, done",
     });
   });
 });
@@ -272,16 +277,16 @@ describe("a trap that exits before the game", () => {
 describe("a trap on EXIT", () => {
   test("runs after the game in the foreground has saved", async () => {
     expect(await stop("trap 'sleep 3; echo backup' EXIT\n./inner")).toEqual({
-      "0": "TERM game",
-      "2": "saved",
+      "0": "STOP inner, TERM game",
+      "2": "saved, CONT inner",
       "5": "backup, done",
     });
   });
 
   test("is signalled after all if its loop starts the game again", async () => {
     expect(await stop("trap 'echo backup' EXIT\nwhile :; do ./game; done")).toEqual({
-      "0": "TERM game",
-      "2": "saved",
+      "0": "STOP start, TERM game",
+      "2": "saved, CONT start",
       "4": "TERM start, backup, TERM game",
       "6": "saved, done",
     });
@@ -395,13 +400,16 @@ describe("other launchers", () => {
     const files = { other: "./helper & h=$!\ntrap 'kill $h; wait' TERM\n./game & wait" };
     expect(await stop("exec dumb-init -- ./other", {}, files)).toEqual({
       "0": "TERM other",
-      "15": "log: bash has not stopped game, which gets SIGTERM now, warning, TERM game",
-      "17": "saved, done",
+      "15": "log: bash has not stopped game, which gets SIGTERM now, warning, STOP other, TERM game",
+      "17": "saved, CONT other, done",
     });
   });
 
   test("a script below dumb-init is spared, because its exit would signal the game again", async () => {
-    expect(await stop("exec dumb-init -- ./inner")).toEqual({ "0": "TERM game", "2": "saved, done" });
+    expect(await stop("exec dumb-init -- ./inner")).toEqual({
+      "0": "STOP inner, TERM game",
+      "2": "saved, CONT inner, done",
+    });
   });
 
   test("the game gets no signal on top of the one that dumb-init sends when its command dies", async () => {
@@ -414,8 +422,8 @@ describe("other launchers", () => {
 describe("helpers and leftovers", () => {
   test("a helper runs until the game has saved", async () => {
     expect(await stop("./helper --save=5 &\n./game --save=4")).toEqual({
-      "0": "TERM start, TERM game",
-      "4": "saved",
+      "0": "STOP start, TERM game",
+      "4": "saved, CONT start",
       "5": "TERM helper",
       "10": "done",
     });
@@ -433,8 +441,8 @@ describe("helpers and leftovers", () => {
 
   test("without a listener, the program with a handler is the game", async () => {
     expect(await stop("tail -f log &\n./game --port=0 | tee log")).toEqual({
-      "0": "TERM start, TERM game",
-      "2": "saved, TERM tail, done",
+      "0": "STOP start, TERM game",
+      "2": "saved, CONT start, TERM tail, done",
     });
   });
 
@@ -449,8 +457,8 @@ describe("helpers and leftovers", () => {
 
   test("two games on the port are stopped together", async () => {
     expect(await stop("./shard --save=5 &\n./game")).toEqual({
-      "0": "TERM start, TERM shard, TERM game",
-      "2": "saved",
+      "0": "STOP start, TERM shard, TERM game",
+      "2": "saved, CONT start",
       "5": "shard saved, done",
     });
   });
@@ -489,10 +497,10 @@ describe("helpers and leftovers", () => {
     expect(machine.clock.pending).toBe(0);
   });
 
-  test("it gets more if the command was ended by the stop", async () => {
+  test("it gets more if the command is a script that the stop has left to finish", async () => {
     expect(await stop("(trap 'sleep 6; echo backup; exit' TERM; tail -f log & wait) &\n./game")).toEqual({
-      "0": "TERM start, TERM game",
-      "2": "saved",
+      "0": "STOP start, TERM game",
+      "2": "saved, CONT start",
       "3": "TERM subshell",
       "9": "backup, TERM tail, done",
     });
@@ -519,8 +527,8 @@ describe("a stop command", () => {
 
   test("replaces the signal, and the script runs to its end", async () => {
     expect(await stop("./helper &\n./game --console --save=20\n./upload 3", QUIT)).toEqual({
-      "0": "input: quit",
-      "20": "saved",
+      "0": "STOP start, input: quit",
+      "20": "saved, CONT start",
       "23": "upload finished",
       "24": "TERM helper, done",
     });
@@ -551,8 +559,8 @@ describe("a stop command", () => {
 
   test("is followed by the signal if a loop starts the game again", async () => {
     expect(await stop("while :; do ./game --console; done", QUIT)).toEqual({
-      "0": "input: quit",
-      "2": "saved",
+      "0": "STOP start, input: quit",
+      "2": "saved, CONT start",
       "4": "TERM start, TERM game",
       "6": "saved, done",
     });
@@ -560,8 +568,8 @@ describe("a stop command", () => {
 
   test("does not limit that loop's backup to a leftover's three seconds", async () => {
     expect(await stop(`${BACKS_UP}\nwhile :; do ./game --console; done`, QUIT)).toEqual({
-      "0": "input: quit",
-      "2": "saved",
+      "0": "STOP start, input: quit",
+      "2": "saved, CONT start",
       "4": "TERM start",
       "5": "TERM game",
       "7": "saved",
@@ -577,8 +585,8 @@ describe("a stop command", () => {
 
   test("does not leave the script in its tail", async () => {
     expect(await stop("./game --console\ntail -f /dev/null", QUIT)).toEqual({
-      "0": "input: quit",
-      "2": "saved",
+      "0": "STOP start, input: quit",
+      "2": "saved, CONT start",
       "3": "TERM tail, done",
     });
   });

@@ -1,16 +1,18 @@
 /** Keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher. `runner/output.go` has the same rules. */
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import type { Clock } from "../clock.ts";
-import { attempt, isGone, linkOf, type Member, reads } from "./process-tree.ts";
+import { type Member, reads } from "./decide-roles.ts";
+import { attempt, filesOf, isGone } from "./process-tree.ts";
 
 const POLL_MS = 20;
 const PIPE_BYTES = 64 * 1024;
 
 /** Opens the pipes that the game writes to, and copies them to the log once their readers have exited. */
 export function holdOutput(game: Member, all: readonly Member[], clock: Clock, log: (text: string) => void): void {
-  const skipped = [linkOf(process, "1"), linkOf(process, "2")];
+  const own = filesOf(process.pid);
+  const skipped = [own[1], own[2]];
   for (const descriptor of ["1", "2"]) {
-    const link = linkOf(game, descriptor);
+    const link = game.files[descriptor];
     const readers = skipped.includes(link) ? [] : all.filter((each) => reads(each, link));
     skipped.push(link);
     if (readers.length === 0) continue;

@@ -7,8 +7,8 @@ import childProcess, { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { replaceMembers } from "#tests/fault-simulation/globals.ts";
-import { descriptorsOf, inputPipesOf, isGone, listenersAmong, type Member, membersOf, reads } from "./process-tree.ts";
-import { idlesForever, signalsGroup } from "./roles.ts";
+import { type Member, reads, signalsGroup } from "./decide-roles.ts";
+import { isGone, listenersAmong, membersOf } from "./process-tree.ts";
 import { PORT, startContainer } from "./testing/fake-container.ts";
 import type { FakeProcess } from "./testing/fake-machine.ts";
 import { pretendPlatform } from "./testing/fake-proc.ts";
@@ -26,7 +26,7 @@ test("the real /proc shows what the fake one does", async () => {
   expect(shell.script).toContain(script);
   const signals = ["SIGHUP", "SIGTERM", "SIGUSR1"] as const;
   expect([signals.filter(shell.catches), signals.filter(shell.ignores)]).toEqual([["SIGTERM"], ["SIGHUP"]]);
-  expect(descriptorsOf(shell)).toContain("0");
+  expect(shell.files).toHaveProperty("0");
   expect(isGone(shell)).toBe(false);
   child.kill("SIGKILL");
   await once(child, "exit");
@@ -79,8 +79,8 @@ describe("the members of a game", () => {
     expect([helper, game, tee].map((each) => reads(each, helper.output))).toEqual([false, true, false]);
     expect([helper, game, tee].map((each) => reads(each, errors))).toEqual([false, false, true]);
     expect(reads(tee, "fifo")).toBe(false);
-    expect(inputPipesOf(tee)).toEqual(["fifo", errors]);
-    expect(inputPipesOf(game)).toEqual([helper.output]);
+    expect(tee.inputPipes).toEqual(["fifo", errors]);
+    expect(game.inputPipes).toEqual([helper.output]);
   });
 });
 
@@ -128,10 +128,6 @@ describe("a command", () => {
       expect((await describeCommand(["game"], (each) => Object.assign(each, { wchan }))).mayAwait("SIGTERM")).toBe(
         expected,
       );
-  });
-
-  test("such as tail is left to wait for a running process", async () => {
-    expect(idlesForever(await describeCommand(["tail", `--pid=${process.pid}`, "-f"]))).toBe(false);
   });
 
   test.for([

@@ -7,25 +7,8 @@ import { listeningSockets } from "../listening-ports.ts";
 import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
 import { isRunning } from "../processes.ts";
 import { holdsAny } from "../socket-owner.ts";
+import { isShell, type Member, type Program, type Snapshot } from "./decide-roles.ts";
 import { withoutSharedWine } from "./wine.ts";
-
-export interface Member extends ProcessIdentity {
-  readonly parent: number;
-  readonly group?: number;
-  /** The targets of its standard input and output. */
-  readonly input?: string | undefined;
-  readonly output?: string | undefined;
-  /** The leader of its session, if that has a terminal. */
-  readonly terminalOwner?: number | undefined;
-  /** Of the program, or of a script's interpreter. */
-  readonly name: string;
-  readonly args: readonly string[];
-  /** For a shell, its commands without comments. Undefined if they cannot be read. */
-  readonly script?: string | undefined;
-  catches(signal: NodeJS.Signals): boolean;
-  ignores(signal: NodeJS.Signals): boolean;
-  mayAwait(signal: NodeJS.Signals): boolean;
-}
 
 /** The container's command, and everything that it has started. */
 export interface ProcessTree {
@@ -41,8 +24,6 @@ const HAS_PROC = process.platform === "linux";
 const MAX_SCRIPT_BYTES = 256 * 1024;
 /** Where bash, and other shells, keep their script open. */
 const SCRIPT_DESCRIPTORS = [255, 10];
-
-export const isShell = ({ name }: Pick<Member, "name">): boolean => /^-?(?:a|ba|da|k|z)?sh$/.test(name);
 
 export const isGone = (member: ProcessIdentity): boolean => !(HAS_PROC ? isAlive(member) : isRunning(member.pid));
 
@@ -65,29 +46,29 @@ export async function listenersAmong<T extends { pid: number }>(members: readonl
   return members.filter((_, at) => holds[at]);
 }
 
-/** Empty except on Linux. */
-export const descriptorsOf = ({ pid }: Member): string[] => attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
-
-export const linkOf = ({ pid }: Pick<Member, "pid">, descriptor: string): string | undefined =>
-  attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));
-
-/** Looks for the start of an entry, such as `NAME=`. False except on Linux. */
-export const hasVariable = ({ pid }: Member, start: string): boolean =>
-  `\0${attempt(() => readFileSync(`/proc/${pid}/environ`, "latin1")) ?? ""}`.includes(`\0${start}`);
-
-/** Whether the process has the pipe, and not as its output. False except on Linux. */
-export function reads(member: Member, link: string | undefined): boolean {
-  if (!link?.startsWith("pipe:") || ["1", "2"].some((own) => linkOf(member, own) === link)) return false;
-  return descriptorsOf(member).some((each) => linkOf(member, each) === link);
+/** `known` is as for `membersOf`. */
+export async function takeSnapshot(tree: ProcessTree, port?: number, known?: readonly Member[]): Promise<Snapshot> {
+  const all = await membersOf(tree, known);
+  // Reading the kernel's socket tables takes longer than all the rest, and a run with a single process leaves no choice.
+  const listeners = all.length > 1 || known?.length ? await listenersAmong(all, port) : [];
+  return { all, listeners, first: tree.first() };
 }
 
-/** The pipes, named or not, that the process has open for reading. */
-export const inputPipesOf = ({ pid }: Member): string[] =>
-  (attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []).flatMap((descriptor) => {
-    const file = `/proc/${pid}/fd/${descriptor}`;
-    // The link's own permissions show how it was opened.
-    return attempt(() => statSync(file).isFIFO() && lstatSync(file).mode & 0o400 && readlinkSync(file)) || [];
-  });
+/** The target of each descriptor. Empty except on Linux. */
+export const filesOf = (pid: number): Record<string, string> =>
+  Object.fromEntries(
+    (attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []).flatMap(
+      (descriptor) => attempt(() => [[descriptor, readlinkSync(`/proc/${pid}/fd/${descriptor}`)]]) ?? [],
+    ),
+  );
+
+/** Empty if the process has exited, or belongs to another user. */
+export const procFile = (pid: number, name: string): string =>
+  attempt(() => readFileSync(`/proc/${pid}/${name}`, "latin1")) ?? "";
+
+/** The link's own permissions show how it was opened. */
+const isInputPipe = (link: string): boolean =>
+  attempt(() => (lstatSync(link).mode & 0o400) !== 0 && statSync(link).isFIFO()) === true;
 
 /** Empty on Windows, and if the process has exited. */
 export function childrenOf(pid: number): number[] {
@@ -100,21 +81,34 @@ export function childrenOf(pid: number): number[] {
   return lists.flatMap((list) => list?.match(/\d+/g) ?? []).map(Number);
 }
 
-function readMember(pid: number): Member | undefined {
+/** Cheaper than a snapshot, for checks that must be quick. */
+export const descendantsOf = (pid: number): number[] =>
+  childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
+
+export const programOf = (pid: number): Program => describeCommand(commandLineOf(pid), []);
+
+export function readMember(pid: number): Member | undefined {
   const stat = readStat(pid);
   if (!stat || stat.hasExited) return undefined;
   const has = (mask: number) => (signal: NodeJS.Signals) => (mask & (1 << (constants.signals[signal] - 1))) !== 0;
-  const files = SCRIPT_DESCRIPTORS.map((descriptor) => `/proc/${pid}/fd/${descriptor}`);
-  const command = describeCommand(commandLineOf(pid), files);
+  const linkOf = (descriptor: number | string): string => `/proc/${pid}/fd/${descriptor}`;
+  const command = describeCommand(commandLineOf(pid), SCRIPT_DESCRIPTORS.map(linkOf));
+  const files = filesOf(pid);
   // A program can also take its signals from a descriptor, or in sigwait(3), which shows only in where it sleeps.
-  const mayAwaitSignals = /sig|^0$/.test(attempt(() => readFileSync(`/proc/${pid}/wchan`, "latin1")) ?? "0");
+  const mayAwaitSignals = /sig|^0$/.test(procFile(pid, "wchan") || "0");
   return {
     pid,
     startTime: stat.startTime,
     parent: stat.parent,
     group: stat.group,
-    input: linkOf({ pid }, "0"),
-    output: linkOf({ pid }, "1"),
+    stackAddress: stat.stackAddress,
+    files,
+    input: files[0],
+    output: files[1],
+    inputPipes: Object.entries(files).flatMap(([descriptor, target]) =>
+      !target.startsWith("socket:") && isInputPipe(linkOf(descriptor)) ? target : [],
+    ),
+    variables: procFile(pid, "environ").split("\0"),
     terminalOwner: stat.hasTerminal ? stat.session : undefined,
     ...command,
     mayAwait: has(mayAwaitSignals ? -1 : stat.blocked),
@@ -136,6 +130,9 @@ function guessMember(pid: number): Member | undefined {
     pid,
     startTime: "",
     parent: Number(parent),
+    files: {},
+    inputPipes: [],
+    variables: [],
     ...command,
     catches: () => catches,
     ignores: () => false,

@@ -9,13 +9,13 @@ import { replaceMembers } from "#tests/fault-simulation/globals.ts";
 import type { Clock } from "../clock.ts";
 import { FakeClock } from "../testing/fake-clock.ts";
 import { stopGame } from "./stop-game.ts";
-import { declaredPortsIn, pollUntil, type StopRequest } from "./stop-request.ts";
+import { declaredPortsIn, pollUntil, type StopOptions, type StopRequest } from "./stop-request.ts";
 import { PORT, startContainer } from "./testing/fake-container.ts";
 import { pretendPlatform } from "./testing/fake-proc.ts";
 
 describe("a supervisor that restarts during a stop", () => {
   /** The first supervisor dies after `seconds`. Its successor knows only what it has noted. */
-  async function stopTwice(script: string, request: StopRequest, seconds: number) {
+  async function stopTwice(script: string, request: StopRequest, seconds: number, absence = 0) {
     const { machine, options } = await startContainer(script);
     const { clock } = machine;
     const diesAt = clock.monotonic() + 1000 * seconds;
@@ -26,19 +26,24 @@ describe("a supervisor that restarts during a stop", () => {
       sleep: (ms) => new Promise((resolve) => mortal.after(ms, resolve)),
     };
     const asked = new Set<string>();
+    let seen: StopOptions["seen"];
+    const onSeen: StopOptions["onSeen"] = (now) => {
+      seen = now;
+    };
     return machine.record(async () => {
-      void stopGame({ port: PORT, ...request }, { ...options, asked, clock: mortal });
+      void stopGame({ port: PORT, ...request }, { ...options, asked, onSeen, clock: mortal });
       await clock.sleep(1000 * seconds);
+      await clock.sleep(1000 * absence);
       machine.note("restart");
-      await stopGame({ port: PORT, ...request }, { ...options, asked });
+      await stopGame({ port: PORT, ...request }, { ...options, asked, seen });
     });
   }
 
   test("does not signal a saving game again", async () => {
     expect(await stopTwice("./game --save=4", {}, 1)).toEqual({
-      "0": "TERM start, TERM game",
-      "1": "restart",
-      "4": "saved, done",
+      "0": "STOP start, TERM game",
+      "1": "restart, STOP start",
+      "4": "saved, CONT start, done",
     });
     expect(await stopTwice("exec ./game --save=4", { target: "Command" }, 1)).toEqual({
       "0": "TERM game",
@@ -57,6 +62,21 @@ describe("a supervisor that restarts during a stop", () => {
       });
     },
   );
+
+  test("leaves an upload alone, whether or not that has begun", async () => {
+    expect(await stopTwice("./game\n./upload 5", {}, 3)).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved, CONT start",
+      "3": "restart",
+      "7": "upload finished, done",
+    });
+    expect(await stopTwice("./game\n./upload 5", {}, 1, 3)).toEqual({
+      "0": "STOP start, TERM game",
+      "2": "saved",
+      "4": "restart, CONT start",
+      "9": "upload finished, done",
+    });
+  });
 
   test("resumes the launcher that its predecessor has paused", async () => {
     const script = "./helper &\ntrap 'echo backup; exit' TERM\n./game";
@@ -108,6 +128,48 @@ describe("a supervisor that restarts during a stop", () => {
       "6": "TERM helper, done",
     });
   });
+});
+
+describe.for([undefined, "Command", "Game"] as const)("with the target %s, a suspended game saves", (target) => {
+  const script = "trap 'kill $!; wait; exit' TERM\n./game & wait";
+
+  test("if its script is suspended too", async () => {
+    const { machine, stop } = await startContainer(script);
+    for (const name of ["start", "game"]) machine.find(name).signal("SIGSTOP");
+    expect((await stop({ target }))[2]).toMatch(/^saved/);
+  });
+
+  test("after a stop command, and if it is suspended again", async () => {
+    const { machine, stop } = await startContainer("./game --console");
+    const game = machine.find("game");
+    game.signal("SIGSTOP");
+    machine.clock.after(1500, () => game.signal("SIGSTOP"));
+    expect((await stop({ target, command: ["quit"] }))[2]).toMatch(/^CONT game, saved/);
+  });
+});
+
+test("a paused launcher stays paused while its game is woken", async () => {
+  const { machine, stop } = await startContainer("while :; do ./game --save=3; done");
+  machine.find("game").signal("SIGSTOP");
+  expect(await stop({ target: "Game" })).toEqual({
+    "0": "CONT game, STOP start, TERM game",
+    "3": "saved, TERM start, CONT start, done",
+  });
+});
+
+test.for([
+  [137, [137]],
+  [139, [139]],
+  [143, []],
+  [1, []],
+] as const)("a game that exits with %i during its save is reported as killed: %j", async ([code, expected]) => {
+  for (const target of [undefined, "Game"] as const) {
+    const { machine, stop } = await startContainer("./game\nexit 0");
+    const codes: number[] = [];
+    machine.clock.after(1000, () => machine.find("game").exit(code));
+    await stop({ target }, { onVerdict: ({ killedWith }) => killedWith && codes.push(killedWith) });
+    expect(codes).toEqual(expected);
+  }
 });
 
 describe("a process ID that is reused", () => {
@@ -202,7 +264,7 @@ describe("the game's output", () => {
       return open(path, ...rest);
     };
     onTestFinished(replaceMembers(fs, { openSync }));
-    expect(await stop()).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
+    expect(await stop()).toEqual({ "0": "STOP start, TERM game", "2": "saved, CONT start, done" });
     expect(machine.clock.pending).toBe(0);
   });
 
@@ -263,6 +325,7 @@ describe("the log of a stop", () => {
     expect(await stepsOf("trap exit TERM\n./game")).toEqual([
       'stop +0s: sending SIGTERM to "bash"',
       "stop +1s: both a trap and its game were signalled",
+      'stop +1s: sending SIGSTOP to "bash"',
       'stop +1s: sending SIGTERM to "game"',
       'stop +3s: "game" exited',
       'stop +3s: "bash" exited with code 0',
@@ -282,7 +345,11 @@ describe("the log of a stop", () => {
 
   test("is empty after a crash, and no warning is given", async () => {
     const { steps, stop } = await startContainer("trap exit TERM\n./game");
-    expect(await stop({ isQuiet: true })).toEqual({ "0": "TERM start", "1": "TERM game", "3": "saved, done" });
+    expect(await stop({ isQuiet: true })).toEqual({
+      "0": "TERM start",
+      "1": "STOP start, TERM game",
+      "3": "saved, CONT start, done",
+    });
     expect(steps).toEqual([]);
   });
 
@@ -327,7 +394,7 @@ test("a stop that cannot read /proc fails and leaves no timer, and its repeat se
 test("the target Game has no effect where the holder of a port cannot be seen", async () => {
   const { stop } = await startContainer("./game");
   pretendPlatform("darwin");
-  expect(await stop({ target: "Game" })).toEqual({ "0": "TERM start, TERM game", "2": "saved, done" });
+  expect(await stop({ target: "Game" })).toEqual({ "0": "STOP start, TERM game", "2": "saved, CONT start, done" });
 });
 
 test("an exit is noticed at once, and within a tenth of a second after a long save", async () => {

@@ -2,7 +2,8 @@
 import type { Clock } from "../clock.ts";
 import { readStat } from "../proc-files.ts";
 import { sendSignal } from "../processes.ts";
-import { attempt, isGone, type Member, type ProcessTree } from "./process-tree.ts";
+import type { Member } from "./decide-roles.ts";
+import { attempt, isGone, type ProcessTree } from "./process-tree.ts";
 
 /** More lines would push the game's own output out of a record. */
 const MAX_LINES = 12;

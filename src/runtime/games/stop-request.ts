@@ -1,8 +1,8 @@
-/** A request to stop a game, and the steps that all ways of stopping it share. */
+/** A request to stop a game, and what a supervisor provides for it. */
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "../clock.ts";
-import { isGone, type Member, type ProcessTree } from "./process-tree.ts";
-import type { StopLog } from "./stop-log.ts";
+import type { SeenGame } from "./decide-guessed-stop.ts";
+import type { ProcessTree } from "./process-tree.ts";
 
 export interface StopRequest {
   /** Without it, the target is guessed. */
@@ -31,17 +31,30 @@ export interface StopOptions {
   readonly write?: (text: string) => void;
   /** Who has had a request. A successor that gets the same entries does not repeat it. */
   readonly asked?: { has(entry: string): boolean; add(entry: string): unknown };
+  /** The last known holder of the port. */
+  readonly seen?: SeenGame | undefined;
+  /** Gets the holder of the port as the stop begins, for a successor. */
+  readonly onSeen?: ((seen: SeenGame) => void) | undefined;
+  /** Gets the parts of the verdict as they become known. */
+  readonly onVerdict?: ((verdict: StopVerdict) => void) | undefined;
   /** Called if the game gets its signal only because this function goes past a script. */
   readonly onBypass?: (() => void) | undefined;
   /** Called if a script's trap and its game both get the signal. */
   readonly onBothSignalled?: (() => void) | undefined;
 }
 
-/** A stop in progress. */
-export interface Stop extends StopOptions {
-  readonly asked: NonNullable<StopOptions["asked"]>;
-  readonly steps: StopLog;
+/** What a stop knows, and a script's exit code would hide. */
+export interface StopVerdict {
+  /** The exit code of a game that a signal such as SIGKILL has ended during its save. */
+  readonly killedWith?: number;
+  /** The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete. */
+  readonly isInterrupted?: true;
 }
+
+const TERMINATED = 143;
+
+export const exitCodeAfter = (exitCode: number, { killedWith, isInterrupted }: StopVerdict): number =>
+  killedWith ?? (exitCode === 0 && isInterrupted ? TERMINATED : exitCode);
 
 /** Kubernetes' default. */
 export const ASSUMED_GRACE_MS = 30_000;
@@ -56,30 +69,17 @@ export const declaredPortsIn = (environment: NodeJS.ProcessEnv): number[] =>
     ([name, value]) => (/^(?:PORT$|STADION_PORT_)/.test(name) && Number(value)) || [],
   );
 
-export const entryOf = ({ pid, startTime }: Member): string => `${pid}/${startTime}`;
-
 /** Resolves with false after `timeoutMs`. Checks often at first, because most games exit at once. */
-export async function pollUntil(isDone: () => boolean, clock: Clock, timeoutMs = Infinity): Promise<boolean> {
+export async function pollUntil(
+  isDone: () => boolean,
+  clock: Clock,
+  timeoutMs = Infinity,
+  maxPauseMs = MAX_POLL_MS,
+): Promise<boolean> {
   const deadline = clock.monotonic() + timeoutMs;
-  for (let ms = FIRST_POLL_MS; !isDone(); ms = Math.min(1.5 * ms, MAX_POLL_MS)) {
+  for (let ms = FIRST_POLL_MS; !isDone(); ms = Math.min(1.5 * ms, maxPauseMs)) {
     if (clock.monotonic() >= deadline) return false;
     await clock.sleep(ms);
   }
   return true;
-}
-
-/** Signals a process, unless it has had a signal already. */
-export function ask(member: Member, signal: NodeJS.Signals, { asked, steps, log }: Stop): void {
-  if (asked.has(entryOf(member)) || isGone(member)) return;
-  if (!steps.send(member, signal) && !isGone(member))
-    log(`cannot send ${signal} to ${member.name}: it belongs to another user`);
-  asked.add(entryOf(member));
-}
-
-/** Writes the stop command, once. It is not logged, because it may contain a password. */
-export function writeCommand(lines: readonly string[], { asked, steps, write }: Stop): void {
-  if (asked.has("command")) return;
-  steps.note("wrote the stop command");
-  write?.(`${lines.join("\n")}\n`);
-  asked.add("command");
 }

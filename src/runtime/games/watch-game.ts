@@ -1,11 +1,21 @@
 /** Notices that a game has exited below a script that lives on. `runner/watch.go` has the same rules. */
-import { uptime } from "node:os";
 import type { Clock } from "../clock.ts";
 import { listeningSockets } from "../listening-ports.ts";
-import type { ProcessIdentity } from "../proc-files.ts";
+import { type ProcessIdentity, ticksSinceBoot } from "../proc-files.ts";
 import { holdsAny } from "../socket-owner.ts";
-import { isGone, isShell, listenersAmong, type Member, membersOf, type ProcessTree } from "./process-tree.ts";
-import { ancestorsOf, idlesForever, isIdle, isRelay, loggersOf, mainAmong, mayPrompt, startsGroup } from "./roles.ts";
+import {
+  ancestorsOf,
+  idlesForever,
+  isIdle,
+  isRelay,
+  isShell,
+  loggersOf,
+  type Member,
+  mainAmong,
+  mayPrompt,
+  startsGroup,
+} from "./decide-roles.ts";
+import { isGone, listenersAmong, membersOf, type ProcessTree } from "./process-tree.ts";
 
 export const GAME_LOST = "the game has exited, but the command that started it is still running";
 /** The game's own code is known only to its parent. */
@@ -21,8 +31,6 @@ const IDLE_CHECKS = 5;
 const MAX_POLL_SECONDS = 60;
 /** For how many checks in all a program that follows the game, such as an upload, does not use up the grace period. */
 const WORK_CHECKS = 600;
-/** The unit of a process's start time. */
-const TICKS_PER_SECOND = 100;
 
 /** The processes at a time when the game was listening. */
 export interface Sighting {
@@ -85,8 +93,8 @@ export async function untilGameIsLost(
   options: WatchOptions,
 ): Promise<void> {
   const { tree, port, graceMs, clock, signal, write } = options;
-  const staysAlive = (each: Member): boolean =>
-    idlesForever(each) || (isIdle(each) && routines.includes(routineOf(each)));
+  const staysAlive = (each: Member, all: readonly Member[]): boolean =>
+    idlesForever(each, all) || (isIdle(each) && routines.includes(routineOf(each)));
   const periods = routines.map((each) => Number(/^\d+ ([\d.]+)[sm]?$/.exec(each)?.[1]) * (each.endsWith("m") ? 60 : 1));
   const patience = IDLE_CHECKS + Math.max(0, ...periods.filter((each) => each <= MAX_POLL_SECONDS));
   let [missing, idle, worked] = [0, 0, 0];
@@ -100,7 +108,7 @@ export async function untilGameIsLost(
   let wasIdle = false;
   const launcherWorks = async (all: readonly Member[]): Promise<boolean> => {
     const innermost = all.filter(({ pid }) => launchers.includes(pid)).at(-1);
-    if (wasIdle || !innermost || isShell(innermost) || isRelay(innermost) || staysAlive(innermost)) return false;
+    if (wasIdle || !innermost || isShell(innermost) || isRelay(innermost) || staysAlive(innermost, all)) return false;
     const isInMatch = await options.isInMatch();
     wasIdle = isInMatch === false;
     return isInMatch === true;
@@ -108,7 +116,7 @@ export async function untilGameIsLost(
   options.onGameSeen?.(games);
   while (idle < patience && (missing - patience) * POLL_MS < graceMs) {
     await clock.sleep(POLL_MS, signal);
-    const now = Math.floor(uptime() * TICKS_PER_SECOND);
+    const now = ticksSinceBoot();
     if (!games.every(isGone)) {
       aliveAt = Math.max(aliveAt, now);
       continue;
@@ -117,7 +125,7 @@ export async function untilGameIsLost(
     games = mainAmong(await listenersAmong(all, port), all);
     if (games.length > 0) options.onGameSeen?.(games);
     const working = all.filter(
-      (each) => !(helpers.includes(each.pid) || isShell(each) || startsGroup(each) || staysAlive(each)),
+      (each) => !(helpers.includes(each.pid) || isShell(each) || startsGroup(each) || staysAlive(each, all)),
     );
     const isAlive = games.length > 0 || (await isOpen());
     if (isAlive) [missing, worked, wasIdle] = [0, 0, false];

@@ -1,11 +1,7 @@
 /** The programs of a Wine prefix share one wineserver and its services, which the first of them starts. */
 import { basename } from "node:path";
 import { commandLineOf, variableOfAll } from "../proc-files.ts";
-
-export const isWineserver = (name: string): boolean => name.startsWith("wineserver");
-
-/** Leaves out Wine's own. */
-export const isWindowsProgram = (name: string): boolean => /^(?!c:\\windows\\).*\.exe$/i.test(name);
+import { isWindowsProgram, isWineserver } from "./decide-roles.ts";
 
 const isService = (name: string): boolean =>
   isWineserver(name) || /^c:\\windows\\(?!.*\\(?:cmd|start)\.exe)/i.test(name);

@@ -137,6 +137,21 @@ test.each([
   expect(lifecycle().slice(1)).toEqual(expected);
 });
 
+test("a script that exits normally after a stop has not completed its match", async () => {
+  state = "Allocated";
+  const port = String(await freePort());
+  const game = `net.createServer().listen(${port}, "127.0.0.1")`;
+  await using wrapper = wrap([
+    `--ready-on-port=${port}`,
+    "--protocol=TCP",
+    ...shell(`"${process.execPath}" -e '${game}'; echo uploaded`),
+  ]);
+  await wrapper.prints(/is Ready/);
+  wrapper.signal("SIGTERM");
+  expect(await wrapper.ended).toMatchObject({ code: 143, out: "uploaded\n" });
+  expect(lifecycle().slice(1)).toEqual(["/gameserver"]);
+});
+
 test.for([
   ["fails", (response: ServerResponse) => response.writeHead(500).end()],
   ["never ends", (response: ServerResponse) => response.writeHead(200).write("{")],

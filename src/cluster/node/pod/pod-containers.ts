@@ -275,7 +275,9 @@ export class PodContainers {
       clock,
     };
     if ("start" in live) return awaitLaunch(live, supervision);
-    return isSupervised(pod(), name) ? supervise(live, supervision) : live;
+    if (isSupervised(pod(), name)) return supervise(live, supervision);
+    if (supervision.gamePort) live.followGame?.(supervision.gamePort);
+    return live;
   }
 
   #startProbes(name: string): void {

@@ -77,6 +77,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     reportGameExit: () => tell({ gameExited: true }).then((order) => (order === "wait" ? undefined : order === "hold")),
     onBothSignalled: () => void tell({ bothSignalled: true }),
   });
+  if (gamePort) live.followGame?.(gamePort);
   // Many games take a second signal as an order to quit without saving.
   const stop = (): void => {
     if (!stopping.signal.aborted) live.stop({ port: gamePort, declaredPorts, graceMs });

@@ -4,9 +4,17 @@ import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
+import { followGame } from "#runtime/games/follow-game.ts";
 import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
 import { stopGame } from "#runtime/games/stop-game.ts";
-import { pollUntil, type StopOptions, type StopRequest } from "#runtime/games/stop-request.ts";
+import {
+  exitCodeAfter,
+  pollUntil,
+  type StopOptions,
+  type StopRequest,
+  type StopVerdict,
+} from "#runtime/games/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
@@ -82,6 +90,8 @@ export class RunProcess implements HostProcess {
   /** Aborts when a stop begins, or the run ends. */
   readonly #playing = new AbortController();
   #contact: RunContact | undefined;
+  #seen: SeenGame | undefined;
+  #verdict: StopVerdict = {};
   #hasTarget = false;
   #wasKilled = false;
   #isLost = false;
@@ -101,13 +111,16 @@ export class RunProcess implements HostProcess {
       this.#playing.abort();
       if (this.#hasTarget || this.#wasKilled) logStopSteps(runFile, this.#steps);
       if (this.#isLost) return { exitCode: GAME_LOST_CODE, finishedAt: clock.now() };
+      if (end) return { ...end, exitCode: exitCodeAfter(end.exitCode, this.#verdict) };
       // A keeper that was killed has written no exit file.
-      return end ?? (this.#wasKilled ? { exitCode: KILLED, finishedAt: clock.now() } : undefined);
+      return this.#wasKilled ? { exitCode: KILLED, finishedAt: clock.now() } : undefined;
     });
   }
 
   /** Carries on with what an earlier agent had begun. */
   resume(): void {
+    this.#seen = readNotes(this.runFile).findLast(({ seen }) => seen)?.seen;
+    this.#verdict = Object.assign({}, ...readNotes(this.runFile).map(({ verdict }) => verdict));
     const [stop, watch] = [this.#noted("stop"), this.#noted("watch")];
     if (stop || this.#isHeld()) this.stop(stop ?? {});
     else if (watch) this.#follow(watch);
@@ -115,6 +128,21 @@ export class RunProcess implements HostProcess {
 
   setContact(contact: RunContact): void {
     this.#contact = contact;
+  }
+
+  followGame(port: number): void {
+    const onSeen = (seen: SeenGame): void => {
+      if (!this.#seen) addNote(this.runFile, { seen });
+      this.#seen = seen;
+    };
+    void followGame({
+      tree: this.#tree,
+      port,
+      clock: this.#clock,
+      signal: this.#playing.signal,
+      seen: this.#seen,
+      onSeen,
+    });
   }
 
   stop(request: StopRequest, onBypass?: () => void): void {
@@ -144,6 +172,8 @@ export class RunProcess implements HostProcess {
     // The keeper of the first releases cannot be held, and their wrapper does not forward SIGTERM.
     const canBeHeld = commandLineOf(identity.pid)[2]?.includes(HOLD_TRAP);
     if (canBeHeld) sendSignal(identity.pid, "SIGALRM");
+    // A user may have suspended the whole group.
+    if (isSuspended(identity) && !this.#isHeld()) sendSignal(identity.pid, "SIGCONT");
     if (!canBeHeld || childrenOf(identity.pid).some(hasOldWrapper)) {
       sendSignal(-identity.pid, request.signal ?? "SIGTERM");
       await pollUntil(isOver, clock);
@@ -156,6 +186,15 @@ export class RunProcess implements HostProcess {
     await stopGame(request, {
       ...options,
       onBothSignalled,
+      seen: this.#seen,
+      onSeen: (seen) => {
+        this.#seen = seen;
+        addNote(runFile, { seen });
+      },
+      onVerdict: (verdict) => {
+        this.#verdict = { ...this.#verdict, ...verdict };
+        addNote(runFile, { verdict });
+      },
       onStep: (line) => this.#logStep(line),
       tree: this.#tree,
       clock,

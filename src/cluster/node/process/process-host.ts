@@ -66,6 +66,8 @@ export interface HostProcess {
   kill(): void;
   /** From now on, the run fails if the process that listens on the port exits and the main process does not. With the target `Command`, it goes on. */
   watch?(port: number, graceMs: number, target?: StopTarget): Promise<void>;
+  /** From now on, notes which process holds the port. */
+  followGame?(port: number): void;
   setContact?(contact: RunContact): void;
   /** The pid of the container's command, if known. */
   mainProcess(): number | undefined;

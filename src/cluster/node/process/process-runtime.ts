@@ -163,6 +163,7 @@ class ProcessRuntime implements ContainerRuntime {
         ),
       kill: () => process.kill(),
       watchGame: (port, graceMs) => process.watch?.(port, graceMs, launch?.stopTarget),
+      followGame: (port) => (launch?.stopTarget ? undefined : process.followGame?.(port)),
       setContact: (contact) => process.setContact?.(contact),
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),

@@ -2,7 +2,8 @@
 import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { StopRequest } from "#runtime/games/stop-request.ts";
+import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
+import type { StopRequest, StopVerdict } from "#runtime/games/stop-request.ts";
 import type { Sighting } from "#runtime/games/watch-game.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import { exitFileOf, gameFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
@@ -27,6 +28,9 @@ export interface RunNote {
   readonly reader?: ProcessIdentity;
   readonly watch?: Sighting & { readonly port: number; readonly graceMs: number };
   readonly stop?: StopRequest;
+  /** The first holder of the game's port, and the one at the start of the stop. */
+  readonly seen?: SeenGame;
+  readonly verdict?: StopVerdict;
   /** A process that has had its request to stop. */
   readonly asked?: string;
   /** Of a command that has exited during a stop. */

@@ -1,15 +1,74 @@
-/** Tells a game from its launchers and helpers. `runner/roles.go` has the same rules. They are frozen, like those of `guess-stop.ts`. */
+/** Tells a game from its launchers and helpers, in a snapshot of the processes. `runner/roles.go` has the same rules. */
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
-import { readStat } from "../proc-files.ts";
-import { hasVariable, isShell, type Member, reads } from "./process-tree.ts";
-import { isWindowsProgram, isWineserver } from "./wine.ts";
+
+/** One process, as it was when it was read. Without /proc, its files and variables are unknown. */
+export interface Member {
+  readonly pid: number;
+  readonly startTime: string;
+  readonly parent: number;
+  readonly group?: number;
+  /** The target of each descriptor. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The targets of its standard input and output. */
+  readonly input?: string | undefined;
+  readonly output?: string | undefined;
+  /** The pipes, named or not, that it has open for reading. */
+  readonly inputPipes: readonly string[];
+  /** The leader of its session, if that has a terminal. */
+  readonly terminalOwner?: number | undefined;
+  /** Of the program, or of a script's interpreter. */
+  readonly name: string;
+  readonly args: readonly string[];
+  /** Changes with each `exec`. */
+  readonly stackAddress?: number;
+  /** Entries such as `NAME=value`. */
+  readonly variables: readonly string[];
+  /** For a shell, its commands without comments. Undefined if they cannot be read. */
+  readonly script?: string | undefined;
+  catches(signal: NodeJS.Signals): boolean;
+  ignores(signal: NodeJS.Signals): boolean;
+  mayAwait(signal: NodeJS.Signals): boolean;
+}
+
+export type Program = Pick<Member, "name" | "args">;
+
+/** The processes of a run at one moment. */
+export interface Snapshot {
+  /** Oldest first. */
+  readonly all: readonly Member[];
+  /** Those that listen on the game's port. */
+  readonly listeners: readonly Member[];
+  /** The command's process, while it runs. */
+  readonly first: number | undefined;
+}
+
+export const has = (members: readonly { pid: number }[], pid: number | undefined): boolean =>
+  members.some((each) => each.pid === pid);
+
+/** Tells a process from a later one with the same ID. */
+export const entryOf = ({ pid, startTime }: Pick<Member, "pid" | "startTime">): string => `${pid}/${startTime}`;
+
+export const commandOf = ({ name, args }: Program): string => [name, ...args].join(" ");
+
+export const isShell = ({ name }: Pick<Member, "name">): boolean => /^-?(?:a|ba|da|k|z)?sh$/.test(name);
+
+export const isWineserver = (name: string): boolean => name.startsWith("wineserver");
+
+/** Leaves out Wine's own. */
+export const isWindowsProgram = (name: string): boolean => /^(?!c:\\windows\\).*\.exe$/i.test(name);
+
+const hasVariable = ({ variables }: Member, start: string): boolean => variables.some((each) => each.startsWith(start));
+
+/** Whether the process has the pipe, and not as its output. */
+export const reads = ({ files }: Member, link: string | undefined): boolean =>
+  link?.startsWith("pipe:") === true && files[1] !== link && files[2] !== link && Object.values(files).includes(link);
 
 const INIT = /^(?:tini.*|dumb-init.*|docker-init|catatonit)$/;
 /** These kill or hang up on their command soon after a signal, or send it twice. */
 const IMPATIENT = /^(?:su|runuser|sudo|timeout|script|screen|SCREEN|tmux.*)$/;
 
 /** Leaves out the arguments of the init's command. */
-function hasInitFlag({ args }: Member, flag: RegExp): boolean {
+function hasInitFlag({ args }: Program, flag: RegExp): boolean {
   const end = args.findIndex(
     (word, at) => word === "--" || !(word.startsWith("-") || /^-[pe]$/.test(args[at - 1] ?? "")),
   );
@@ -17,7 +76,7 @@ function hasInitFlag({ args }: Member, flag: RegExp): boolean {
 }
 
 /** An init that rewrites signals must get them, and so counts as an ordinary program. */
-export const isInit = (member: Member): boolean =>
+export const isInit = (member: Program): boolean =>
   INIT.test(member.name) && !hasInitFlag(member, /^(?:-\w*r|--rewrite)/);
 
 /** It also sends a signal when its command exits. */
@@ -30,14 +89,14 @@ export const signalsGroup = (member: Member): boolean =>
     : hasInitFlag(member, /^-\w*g/) || hasVariable(member, "TINI_KILL_PROCESS_GROUP="));
 
 /** These relays take their command out of the process group. */
-export const startsGroup = (member: Member): boolean => isInit(member) || IMPATIENT.test(member.name);
+export const startsGroup = (member: Program): boolean => isInit(member) || IMPATIENT.test(member.name);
 
 /** These signal only the shell that they have started, and fail if that dies. */
-const isNodeLauncher = ({ name, args: [file = ""] }: Member): boolean =>
+const isNodeLauncher = ({ name, args: [file = ""] }: Program): boolean =>
   name === "node" && /(?:^|\/)(?:yarn|pnpm|nodemon)(?:\.[^/]*)?$/.test(file);
 
 /** It only runs a command, like Wine's start.exe. npm passes a signal only to the shell that it has started. */
-export const isRelay = (member: Member): boolean =>
+export const isRelay = (member: Program): boolean =>
   startsGroup(member) || member.name.startsWith("npm ") || member.name === "start.exe" || isNodeLauncher(member);
 
 /** Scripts use these to stay alive. */
@@ -45,14 +104,17 @@ export const isIdle = ({ name }: Member): boolean => name === "tail" || name ===
 
 const hasInput = ({ input }: Member): boolean => input !== undefined && input !== "/dev/null";
 
-export function idlesForever(member: Member): boolean {
+export function idlesForever(member: Member, all: readonly Member[]): boolean {
   if (!isIdle(member)) return false;
   const pid = /--pid[= ](\d+)/.exec(member.args.join(" "))?.[1];
   if (!pid) return member.args.some((word) => /^(?:-\w*[fF]|--follow|inf)/.test(word));
   // Without a file, tail reads its input, and never looks at the process.
   const hasFile = member.args.some((word) => word !== pid && /^[^-]/.test(word));
-  return !hasFile && hasInput(member) && readStat(Number(pid))?.hasExited !== false;
+  return !hasFile && hasInput(member) && !has(all, Number(pid));
 }
+
+export const sleepsBeyond = ({ name, args: [time = ""] }: Member, ms: number): boolean =>
+  name === "sleep" && (/[mhd]$/.test(time) || 1000 * Number.parseFloat(time) > ms);
 
 /** A script starts its background commands with these signals ignored. A program can undo that. */
 export const isInBackground = (member: Member): boolean => member.ignores("SIGINT") || member.ignores("SIGQUIT");
@@ -82,7 +144,7 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
 }
 
 /** Its trap may ask the game to save, and so needs it alive. */
-const usesConsole = ({ script = "" }: Member): boolean =>
+export const usesConsole = ({ script = "" }: Member): boolean =>
   /rcon |rcon-cli|telnet | nc |send-keys| stuff /.test(script.replace(/ (?:--?|\+)rcon|nc -v?z/g, ""));
 
 const loadsCode = (shell: Member): boolean => uses(shell, ".") || uses(shell, "source");
@@ -99,6 +161,17 @@ const mayTrap = (shell: Member, name: string, number: string): boolean =>
       return words.includes(name) || words.includes(`SIG${name}`) || (isTrap && words.includes(number));
     });
 
+const loopsAndSleeps = (shell: Member): boolean => uses(shell, "while") && uses(shell, "sleep");
+
+/** Whether a script ends by itself after its game. A loop over options or lines does not start the game again. */
+export function runsOnce(shell: Member): boolean {
+  const script = shell.script?.replace(/while (?:IFS=\S* )?(?:getopts|read) /g, "");
+  return script !== undefined && !["while", "until"].some((each) => uses({ ...shell, script }, each));
+}
+
+/** Whether a script can go on after its game without starting it again. A loop can be ended when it sleeps. */
+export const canFinish = (shell: Member): boolean => runsOnce(shell) || loopsAndSleeps(shell);
+
 /**
  * Whether bash would run its trap on EXIT at once, and can be left to run it after its child.
  * With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
@@ -109,7 +182,7 @@ export const runsExitTrapEarly = (shell: Member, child: Member): boolean =>
   !mayTrap(shell, "TERM", "15") &&
   !mayKillAny(shell) &&
   !usesConsole(shell) &&
-  !(uses(shell, "while") && uses(shell, "sleep"));
+  !loopsAndSleeps(shell);
 
 /** Whether a script can be waiting for the Enter key. */
 export const mayPrompt = (member: Member): boolean => uses(member, "read");
@@ -188,6 +261,28 @@ export function ancestorsOf(member: Member, all: readonly Member[]): Member[] {
 export const dependsOnLaunchers = (game: Member, all: readonly Member[]): boolean =>
   all.some((each) => each.pid === game.terminalOwner || isDumbInit(each)) ||
   ancestorsOf(game, all).some((each) => reads(each, game.output) || isNodeLauncher(each));
+
+/** True for a launcher that can be suspended while the games save. */
+export function canPause(launcher: Member, games: readonly Member[], all: readonly Member[]): boolean {
+  const parent = all.find(({ pid }) => pid === launcher.parent);
+  // Parents such as sudo and script would suspend themselves too.
+  if (parent && !isShell(parent) && !isInit(parent)) return false;
+  // Any pipe but the game's input may carry its output, and would fill up.
+  const outputs = all.flatMap(({ files }) => [files[1], files[2]]);
+  return !launcher.inputPipes.some((link) => outputs.includes(link) && !games.some(({ input }) => input === link));
+}
+
+/** The script above a game that reads a stop command by itself. Any other script may have to pass the command on. */
+export const scriptAboveConsole = (game: Member, all: readonly Member[]): Member | undefined =>
+  all.find(
+    (each) =>
+      each.pid === game.parent &&
+      isShell(each) &&
+      hasInput(game) &&
+      each.input === game.input &&
+      !isInBackground(game) &&
+      canPause(each, [game], all),
+  );
 
 const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
   all.filter(({ parent }) => parent === member.pid).at(-1);

@@ -1,6 +1,5 @@
-/** The frozen rules that tell a game from its launchers and helpers. */
+/** The rules that tell a game from its launchers and helpers. */
 import { describe, expect, test } from "vitest";
-import type { Member } from "./process-tree.ts";
 import {
   cannotRunTrap,
   dependsOnLaunchers,
@@ -13,13 +12,14 @@ import {
   killsOnlyLast,
   launchersOf,
   loggersOf,
+  type Member,
   mainAmong,
   mayKillAny,
   mayPrompt,
   onlyCleansUp,
   runsExitTrapEarly,
   signalsGroup,
-} from "./roles.ts";
+} from "./decide-roles.ts";
 
 interface Traits extends Partial<Member> {
   readonly caught?: readonly NodeJS.Signals[];
@@ -33,6 +33,7 @@ function run(command: string, parent?: Member, { caught = [], ignored = [], ...t
   const [name = "", ...args] = command.split(" ");
   return {
     ...{ pid: ++lastPid, startTime: "1", parent: parent?.pid ?? 1, group: 1, input: "/dev/null", name, args },
+    ...{ files: {}, inputPipes: [], variables: [] },
     catches: (signal) => caught.includes(signal),
     ignores: (signal) => ignored.includes(signal),
     mayAwait: () => false,
@@ -91,7 +92,7 @@ describe("programs", () => {
   test("only some uses of tail and sleep never end", () => {
     const hasExited = lastPid + 1_000_000;
     expectOnly(
-      (command) => idlesForever(run(command, undefined, { input: "pipe:[1]" })),
+      (command) => idlesForever(run(command, undefined, { input: "pipe:[1]" }), []),
       [
         "tail -f log",
         "tail -F log",
@@ -102,7 +103,9 @@ describe("programs", () => {
       ],
       ["sleep 600", "tail -n 5 my-file", "game -f", `tail --pid=${hasExited} -f /dev/null`],
     );
-    expect(idlesForever(run(`tail --pid=${hasExited} -f`))).toBe(false);
+    expect(idlesForever(run(`tail --pid=${hasExited} -f`), [])).toBe(false);
+    const game = run("game");
+    expect(idlesForever(run(`tail --pid=${game.pid} -f`, undefined, { input: "pipe:[1]" }), [game])).toBe(false);
   });
 
   test("any stop signal's handler marks a game, but not a relay", () => {

@@ -1,0 +1,85 @@
+// This file lets launchers work after their game, in a stop without a stopTarget.
+// src/runtime/games/outlast-launchers.ts takes the same steps.
+
+package main
+
+import (
+	"slices"
+	"syscall"
+	"time"
+)
+
+const (
+	// A game that a script starts again must be ended before it loads anything.
+	restartPause = 10 * time.Millisecond
+	// A script may just be between two steps.
+	idleScriptChecks = 2
+)
+
+// outlastLaunchers returns when they have exited, or when a game listens again. The limit is for the scripts that are left to finish.
+func (r *round) outlastLaunchers(limit time.Duration) {
+	awaited, finishing := filter(slices.Concat(r.asked, r.spared), isBusy), r.finishing
+	// The end of any other sleep could start a scheduled job.
+	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(awaited, each.parent) != nil })
+	mortal := filter(finishing, func(p *process) bool { return !p.ignores(syscall.SIGTERM) })
+	loops := filter(mortal, func(p *process) bool { return !p.runsOnce() })
+	endScripts := func(added ...*process) {
+		for _, each := range slices.Concat(finishing, added) {
+			r.ask(each, syscall.SIGTERM)
+		}
+		awaited, finishing = append(awaited, among(mortal, finishing)...), nil
+	}
+	isOver := func() bool {
+		running := filter(finishing, func(p *process) bool { return !p.isGone() })
+		if slices.ContainsFunc(running, r.startsOver) || slices.ContainsFunc(among(running, loops), r.isAsleep) {
+			// A paused script starts nothing that the list would miss.
+			for _, each := range running {
+				r.pause(each, false)
+			}
+			var added []*process
+			for _, each := range running {
+				added = append(added, filter(each.offspring(), r.isNew)...)
+			}
+			endScripts(added...)
+			r.resume(running...)
+		}
+		return areGone(awaited) && areGone(finishing)
+	}
+	for began, idle := time.Now(), 0; !r.poll(isOver, reactionTime, restartPause); {
+		all := descendants()
+		// A loop has started the game again. The next round signals both.
+		if !areGone(slices.Concat(r.spared, r.finishing)) && len(listenersAmong(filter(all, r.isNew), r.run.gamePort())) > 0 {
+			return
+		}
+		if idle++; r.seen.hasWork(finishing, all) {
+			idle = 0
+		}
+		if idle >= idleScriptChecks || time.Since(began) >= limit {
+			endScripts()
+		}
+		if slices.ContainsFunc(all, (*process).mayPrompt) {
+			r.run.pressEnter()
+		}
+		for _, each := range slices.Concat(sleeps, filter(all, (*process).idlesForever)) {
+			r.ask(each, syscall.SIGTERM)
+		}
+	}
+}
+
+// startsOver is true if the script has replaced itself with itself, or a process has the command line of a game again.
+func (r *round) startsOver(script *process) bool {
+	now := readStat(script.pid)
+	if now == nil {
+		return false
+	}
+	if now.readName(); now.stackAddress != 0 && now.stackAddress != script.stackAddress && now.command() == script.command() {
+		return true
+	}
+	// A subshell has the command line of its script.
+	return slices.ContainsFunc(append(now.offspring(), now), func(p *process) bool { return !p.isShell() && r.seen.hasCommandOf(p) })
+}
+
+// isAsleep is true for a loop that has run its steps, and is about to start the game again.
+func (r *round) isAsleep(loop *process) bool {
+	return slices.ContainsFunc(loop.children(), func(p *process) bool { return p.name == "sleep" && (r.isNew(p) || !p.isInBackground()) })
+}
