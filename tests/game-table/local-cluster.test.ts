@@ -16,7 +16,7 @@ import { eventually } from "#tests/process-harness/eventually.ts";
 import { IMAGE } from "#tests/process-harness/manifests.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { childrenOf, isAlive, killAll, processesOf } from "#tests/process-harness/processes.ts";
-import { playDebianGames } from "./debian-games.ts";
+import { playDebianGames, uploadBelowLaunchers } from "./debian-games.ts";
 import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
 import { type Game, writeFiles } from "./run-table.ts";
 
@@ -34,6 +34,7 @@ async function start(cleanup: AsyncDisposableStack, script: string, more: Partia
 }
 
 playDebianGames(options);
+uploadBelowLaunchers(options);
 
 test("postStart runs once, and what it starts lasts as long as the container", async () => {
   await using cleanup = new AsyncDisposableStack();
@@ -182,6 +183,21 @@ test("a new node agent resumes the script that the last one paused, and the next
   await allocate(options, fleet, "b");
   await stadionOn(options, `match end b --fleet ${fleet}`);
   await eventually(() => expect(events()).toBe("SIGTERM\nsaved\nbackup\n".repeat(2)));
+});
+
+test("a new node agent leaves alone the upload after a game that the last one saw", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { fleet, events } = await start(cleanup, "./game\n./note uploading\n./upload 8");
+  const { name, address } = await allocate(options, fleet, "a");
+  // Longer than the node agent needs to find the holder of the port.
+  await sleep(2000);
+  await cluster.stadion("stop --keep-servers");
+  await cluster.supervisor.ended;
+  await cluster.start("--no-quick-start");
+  await askUdp(address, "finish");
+  await eventually(() => expect(events()).toContain("uploading"));
+  await stadionOn(options, `delete gs ${name} --yes`);
+  await eventually(() => expect(events()).toBe("uploading\nuploaded\n"));
 });
 
 test("a game that dies below its script while no node agent runs is noticed", async () => {

@@ -50,6 +50,8 @@ export function whyNotFor(supervisor: SupervisorName, row: Row): string | undefi
   if (row.hasTerminal && isOneOf("local cluster", "portable host")) return "its games outlive any terminal";
   if (row.end && row.graceSeconds && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
   if (row.hasSecondPort && isOneOf("portable host", "dev")) return "its test declares only one port";
+  if (supervisor === "Pod" && row.needs?.some((each) => ["npm", "screen", "tmux"].includes(each)))
+    return "its image lacks the program";
   if (row.action === "load" && !isOneOf("runner", "wrapper")) return "its test waits for the port";
   if (row.needsExitCode && isOneOf("portable host", "dev")) return "it reports the command's exit code";
   if (row.action === "leave" && supervisor === "portable host") return "only Linux shows who holds a port";

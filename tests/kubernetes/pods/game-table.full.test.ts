@@ -1,6 +1,6 @@
 /** The table of games, and Debian's games below a script, on real Pods. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { FREECIV, MINETEST, playDebianGames } from "#tests/game-table/debian-games.ts";
+import { FREECIV, MINETEST, playDebianGames, uploadBelowLaunchers } from "#tests/game-table/debian-games.ts";
 import { allocate, applyFleet, inCluster, stadionOn } from "#tests/game-table/in-cluster.ts";
 import { runTable, writeFiles } from "#tests/game-table/run-table.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -18,7 +18,10 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.reset());
 
-describe("Debian's games", () => playDebianGames(options));
+describe("Debian's games", () => {
+  playDebianGames(options);
+  uploadBelowLaunchers(options);
+});
 describe("a Pod", () => runTable("Pod", inCluster(options)));
 
 test.concurrent.for([
