@@ -90,19 +90,7 @@ function unchangedMembers(part: string, object: JsonObject, old: JsonObject): Fi
   const [now, before] = [asObject(object[part]), asObject(old[part])];
   return Object.keys({ ...before, ...now })
     .filter((name) => semanticEqual({ [name]: now[name] }, { [name]: before[name] }))
-    .filter((name) => deepEqual(selectorsIn(now[name]).sort(), selectorsIn(before[name]).sort()))
     .map((name) => [part, name]);
-}
-
-/** An empty label selector matches everything, unlike an absent one. Go's types never add one. */
-const SELECTORS = new Set(["labelSelector", "namespaceSelector", "selector"]);
-
-/** The path of each label selector. */
-function selectorsIn(value: JsonValue | undefined): string[] {
-  if (typeof value !== "object" || value === null) return [];
-  return Object.entries(value).flatMap(([name, member]) =>
-    SELECTORS.has(name) && isJsonObject(member) ? [name] : selectorsIn(member).map((path) => `${name}.${path}`),
-  );
 }
 
 /** Go writes nulls into a GameServer's status. If they were stored, its next update would seem to leave the status as it is. */

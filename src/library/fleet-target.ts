@@ -4,9 +4,9 @@ import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
-import { semanticEqual } from "#api/meta/equality.ts";
 import type { Client } from "#kube/client.ts";
 import type { FleetTarget } from "#operations/fleet-progress.ts";
+import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 
 export async function readFleetTarget(client: Client, namespace: string, name: string): Promise<FleetTarget> {
   const [fleet, sets, autoscalers] = await Promise.all([
@@ -14,7 +14,7 @@ export async function readFleetTarget(client: Client, namespace: string, name: s
     client.list(GAMESERVERSETS, { namespace, labelSelector: `${FLEET_LABEL}=${name}` }),
     client.list(FLEETAUTOSCALERS, { namespace }),
   ]);
-  const current = sets.items.filter(({ spec }) => semanticEqual(spec.template, fleet.spec.template));
+  const current = sets.items.filter((set) => hasTemplateOf(fleet, set));
   const undecided = autoscalers.items.find((each) => each.spec.fleetName === name && !hasEvaluated(each));
   return {
     isCurrent: ({ metadata }) => current.some((set) => set.metadata.name === metadata.labels?.[GAMESERVERSET_LABEL]),

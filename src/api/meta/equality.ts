@@ -84,12 +84,15 @@ const ZERO_IS_A_VALUE = new Set([
   "tolerationSeconds",
 ]);
 
+/** An empty label selector matches everything, unlike an absent one. */
+const SELECTORS = new Set(["labelSelector", "namespaceSelector", "selector"]);
+
 /** Part of the schema, but not of the Go types that Agones compares. */
 const IGNORED = new Set(["immutableReplicas"]);
 
 /**
  * Equal as templates of GameServers are compared: quantities by value; null, absent and empty alike for lists, maps and
- * structures; an absent scalar equals its zero value, unless Kubernetes distinguishes them (`terminationGracePeriodSeconds: 0`);
+ * structures, except label selectors; an absent scalar equals its zero value, unless Kubernetes distinguishes them (`terminationGracePeriodSeconds: 0`);
  * `immutableReplicas` is ignored. The keys of labels, limits and other maps do count, also when a value is empty.
  */
 export function semanticEqual(a: Member, b: Member): boolean {
@@ -112,6 +115,7 @@ function sameMembers(a: JsonObject, b: JsonObject): boolean {
   return [...new Set([...Object.keys(a), ...Object.keys(b)])].every((name) => {
     const [left, right] = [own(a, name), own(b, name)];
     if (left === right || IGNORED.has(name)) return true;
+    if (SELECTORS.has(name) && isJsonObject(left) !== isJsonObject(right)) return false;
     const { absent } = QUANTITIES.get(name) ?? {};
     if (QUANTITIES.has(name)) return sameQuantity(left ?? absent, right ?? absent);
     if (ZERO_IS_A_VALUE.has(name)) return deepEqual(left ?? undefined, right ?? undefined);

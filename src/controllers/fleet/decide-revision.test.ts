@@ -1,7 +1,10 @@
 /** Which revision a fleet rolls out, and which it can fall back on. By default v2 is being rolled out, and v1 is stable. */
 import { describe, expect, test } from "vitest";
+import type { FleetSpec } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { outcomeOf } from "#rules/fleet/rollout.ts";
+import { outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
+import { buildFleet, buildSet } from "../testing/fixtures.ts";
+import { decideRevision } from "./decide-revision.ts";
 import { ABORTED, pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
 
 const halfway = { v1: { ready: 10 }, v2: { ready: 10 } };
@@ -211,5 +214,22 @@ describe("a fleet that has sets but no rollout status, as after a migration, fal
   test("its old set, with a canary only if the new set does not exist yet", () => {
     const weight = (sets: Situation["sets"]) => pass({ sets, status: null, spec: withSteps({ weight: 10 }) }).weight;
     expect([weight({ v1: { ready: 20 } }), weight(halfway)]).toEqual([10, undefined]);
+  });
+});
+
+describe("a template that adds an empty selector", () => {
+  const [before, after] = [{}, { namespaceSelector: {} }].map((selector) => {
+    const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: "zone", ...selector }] };
+    return { spec: { template: { spec: { affinity: { podAntiAffinity }, containers: [{ name: "game" }] } } } };
+  }) as [FleetSpec["template"], FleetSpec["template"]];
+
+  test.each([
+    ["starts a rollout", before, "Release", undefined],
+    ["keeps its set if an earlier controller has accepted it without a rollout", after, "None", "v1"],
+  ])("%s", (_, seen, change, current) => {
+    const rollout = { revision: 1, gameServerSet: "v1", templateHash: templateHash(seen) };
+    const fleet = buildFleet(1, { spec: { template: after }, status: { rollout } });
+    const decided = decideRevision(fleet, [buildSet("v1", 1, {}, { spec: { template: before } })], 0);
+    expect([decided.change, decided.current?.metadata.name]).toEqual([change, current]);
   });
 });

@@ -1,17 +1,12 @@
 /** Decides which revision a fleet is rolling out, and which one it can fall back on. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
+import { hasTemplateOf, matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
 import { earlierRevisionOf, earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
 import { replicaCounts } from "./decide-shrink.ts";
-
-/** Compares templates semantically: `1000m` equals `1`, and absent equals empty. */
-export const hasTemplateOf = (fleet: Fleet, set: GameServerSet): boolean =>
-  semanticEqual(fleet.spec.template, set.spec.template);
 
 /** What the fleet's template means for its current revision. */
 export type Change =

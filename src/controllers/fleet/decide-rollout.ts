@@ -2,14 +2,14 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
-import { isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
+import { hasTemplateOf, isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
 import { decideMakingRoom, lacksRoom } from "./decide-overflow.ts";
 import { decideFromZero } from "./decide-reopening.ts";
-import { hasTemplateOf, type Revisions } from "./decide-revision.ts";
+import type { Revisions } from "./decide-revision.ts";
 import { replicaCounts, sum } from "./decide-shrink.ts";
 import { blocked, decideSizing, decideStage, describeStage, type Sizing, STAGES } from "./decide-stage.ts";
 

@@ -12,10 +12,10 @@ import type { Client } from "#kube/client.ts";
 import { ExpectedRetry } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerSetFromFleet } from "#rules/fleet/children.ts";
+import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
-import { hasTemplateOf } from "./decide-revision.ts";
 import { updateSet } from "./update-set.ts";
 
 export interface SetRequestOptions {

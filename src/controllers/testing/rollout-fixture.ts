@@ -6,8 +6,9 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { setCondition } from "#api/meta/conditions.ts";
 import { type IntOrString, scaledValue } from "#api/meta/int-or-string.ts";
+import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 import type { Sizes } from "../fleet/decide-carry.ts";
-import { decideRevision, hasTemplateOf } from "../fleet/decide-revision.ts";
+import { decideRevision } from "../fleet/decide-revision.ts";
 import { decideRollout } from "../fleet/decide-rollout.ts";
 import { decideSets } from "../fleet/decide-sets.ts";
 import { decideStatus as decideFleetStatus } from "../fleet/decide-status.ts";

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionMatches, RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
@@ -246,6 +246,16 @@ export function rolloutState(fleet: Fleet): RolloutState {
  */
 export const templateHash = (template: FleetSpec["template"], salt = ""): string =>
   createHash("sha256").update(salt).update(stringifyJson(template)).digest("hex").slice(0, 10);
+
+/**
+ * Compares templates semantically: `1000m` equals `1`, and absent equals empty. The set that the status names for this
+ * very template counts too. Up to 0.11.0, it could differ by an empty selector, and an upgrade must not replace it.
+ */
+export function hasTemplateOf({ spec, status }: Fleet, set: GameServerSet): boolean {
+  if (semanticEqual(spec.template, set.spec.template)) return true;
+  const { gameServerSet, templateHash: hash } = status?.rollout ?? {};
+  return gameServerSet !== undefined && gameServerSet === set.metadata.name && hash === templateHash(spec.template);
+}
 
 function withSortedKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withSortedKeys);
