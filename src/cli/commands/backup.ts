@@ -29,8 +29,9 @@ export function addRestore(program: Command, session: Session): void {
     .argument("<file>", "archive created by backup", readableBy(notEmpty))
     .addHelpText("after", "\nExamples:\n  npx stadion restore stadion.tar.gz --data-dir restored")
     .action(async (file: string) => {
-      const { hasCopiedBuilds } = await restore(file, resolve(session.dataDir));
+      const { hasCopiedBuilds, warnings } = await restore(file, resolve(session.dataDir));
       session.terminal.out(`Restored ${file}. Start the cluster with: ${session.commandPrefix} start`);
+      warnings.forEach(session.warn);
       if (hasCopiedBuilds)
         session.terminal.err(
           `Note: a backup has no copied builds, so their servers cannot start yet. Put ${snapshotsFolder(session.dataDir)} back, or repeat each fleet's run or apply.`,

@@ -221,7 +221,7 @@ describe("a template that adds an empty selector", () => {
   const [before, after] = [{}, { namespaceSelector: {} }].map((selector) => {
     const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: "zone", ...selector }] };
     return { spec: { template: { spec: { affinity: { podAntiAffinity }, containers: [{ name: "game" }] } } } };
-  }) as [FleetSpec["template"], FleetSpec["template"]];
+  }) as unknown as [FleetSpec["template"], FleetSpec["template"]];
 
   test.each([
     ["starts a rollout", before, "Release", undefined],

@@ -3,12 +3,16 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, type Stats, statSync } from "node:fs";
 import { access, chmod, cp, mkdir, mkdtempDisposable, readdir, rename, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { FLEETS } from "#api/agones/resources.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { notationProblem, signalNotationIn } from "#api/core/stop-command.ts";
 import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, readImageMap } from "#api/stadion/image-map.ts";
 import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
 import { snapshotStore } from "#cluster/store/sqlite-snapshot.ts";
 import { StoreError } from "#cluster/store/store.ts";
 import { StadionError } from "#operations/errors.ts";
+import { fleetMapping } from "#operations/images.ts";
+import { stopCommandsOf } from "#rules/pod/stop-command.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { NODE_NAME_FILE, readNodeName, saveNodeName } from "../node-name.ts";
 import { readArchive, writeArchive } from "./archive.ts";
@@ -64,8 +68,13 @@ function isReadable(path: string): boolean {
 /** Returns undefined if nothing is at `path`. Throws for a link that leads nowhere, as to a disk that is not mounted. */
 const follow = (path: string): Stats | undefined => lstatSync(path, { throwIfNoEntry: false }) && statSync(path);
 
+interface Restored {
+  readonly hasCopiedBuilds: boolean;
+  readonly warnings: readonly string[];
+}
+
 /** `dataDir` must be empty or absent, and stays so if the archive is refused. Rejects with `StadionError`. */
-export async function restore(archive: string, dataDir: string): Promise<{ readonly hasCopiedBuilds: boolean }> {
+export async function restore(archive: string, dataDir: string): Promise<Restored> {
   await access(archive).catch(usageError(`cannot read ${archive}`));
   const existed = existsSync(dataDir);
   const unwritable = usageError(`cannot restore into ${dataDir}`);
@@ -81,12 +90,12 @@ export async function restore(archive: string, dataDir: string): Promise<{ reado
       await mkdir(join(staging.path, CLIENT_CAS), { mode: 0o700 });
     // Opening the store also checks every row.
     endRestoredServers(join(staging.path, "store"));
-    const hasCopiedBuilds = mapsSnapshots(join(staging.path, "store"));
+    const restored = inspect(join(staging.path, "store"));
     await chmod(dataDir, 0o700);
     // The token sorts last. Until it is in place, `stadion start` refuses the folder.
     for (const name of (await readdir(staging.path)).sort())
       await rename(join(staging.path, name), join(dataDir, name));
-    return { hasCopiedBuilds };
+    return restored;
   } catch (cause) {
     if (!existed) await rmdir(dataDir).catch(() => {});
     const isSystemError = (cause as NodeJS.ErrnoException).syscall !== undefined;
@@ -95,11 +104,19 @@ export async function restore(archive: string, dataDir: string): Promise<{ reado
   }
 }
 
-function mapsSnapshots(storeFolder: string): boolean {
+function inspect(storeFolder: string): Restored {
   const database = new SqliteDatabase(storeFolder);
   try {
     const map = readImageMap(objectsOf(database, CONFIG_MAPS).get(`${IMAGE_MAP_NAMESPACE}/${IMAGE_MAP_NAME}`));
-    return Object.values(map).some(({ snapshot }) => snapshot);
+    const warnings = [...objectsOf(database, FLEETS)].flatMap(([key, fleet]) => {
+      const commands = stopCommandsOf(
+        fleet.spec?.template?.spec,
+        fleet.spec?.template && fleetMapping(map, fleet)?.command,
+      );
+      const line = signalNotationIn(Object.values(commands).flat());
+      return line ? `the stop command ${JSON.stringify(line)} of fleet ${key} ${notationProblem("SIGINT")}` : [];
+    });
+    return { hasCopiedBuilds: Object.values(map).some(({ snapshot }) => snapshot), warnings };
   } finally {
     database.close();
   }
