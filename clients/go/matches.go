@@ -45,6 +45,14 @@ type Match struct {
 	EndCause string
 	// MatchIDLabels has the value of the label "match" for each ID that the server remembers.
 	MatchIDLabels []string
+	// StopResult is empty until the match has an outcome.
+	StopResult StopResult
+	// StopFailure is "Crashed" or "Killed", with StopFailed.
+	StopFailure string
+	// StopExitCode is the game's exit code, with StopFailed, or with StopUnknown if it is that of a stop signal.
+	StopExitCode int
+	// EndedAtExact is false if EndedAt is only when the end was noticed.
+	EndedAtExact bool
 }
 
 // MatchList is a list of a match's server.
@@ -182,6 +190,7 @@ func (b *responseBody) toMatch(namespace, endpoint string) *Match {
 		StartedAt: parseTime(b.StartedAt), EndedAt: parseTime(b.EndedAt), EndReason: b.EndReason, EndedBy: b.EndedBy,
 	}
 	m.Outcome, m.EndCause, m.MatchIDLabels = b.Outcome, cmp.Or(b.EndCause, b.EndReason), b.MatchIDLabels
+	m.StopResult, m.StopFailure, m.StopExitCode, m.EndedAtExact = b.stopResult(), b.StopFailure, b.StopExitCode, b.EndedAtExact
 	for name, list := range b.Lists {
 		m.Lists[name] = MatchList{list.Values, list.Count, a.Lists[name].Capacity}
 	}

@@ -84,7 +84,10 @@ type responseBody struct {
 	Generation                             int
 	Unreachable, MatchIDLabels             []string
 	Outcome                                Outcome
-	EndCause                               string
+	EndCause, StopFailure                  string
+	StopResult                             StopResult
+	StopExitCode                           int
+	EndedAtExact                           bool
 	// check is set for the response to a check, whose field "ended" is a list.
 	check *checkBody
 

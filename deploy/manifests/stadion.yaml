@@ -190,7 +190,7 @@ metadata:
     release: agones-manual
 rules:
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
-  - {apiGroups: [""], resources: [namespaces, nodes], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [namespaces, nodes, pods], verbs: [list, watch]}
   - {apiGroups: [agones.dev], resources: [gameservers], verbs: [get, list, update, watch]}
   - {apiGroups: [agones.dev], resources: [fleets, gameserversets], verbs: [list, watch]}
   - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [list, watch]}

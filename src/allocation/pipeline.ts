@@ -64,7 +64,7 @@ const forCaller = (allocate: Allocate, observer: Observer, placesOf: FindPlaces,
 /** For a process that allocates. */
 export function pipelineToEngine(
   engine: AllocationEngine,
-  options: PipelineOptions & Pick<MatchServiceOptions, "gameServers">,
+  options: PipelineOptions & Pick<MatchServiceOptions, "gameServers" | "pods">,
   restores?: RestorePause,
 ): Pipeline {
   const observer = new Observer(options);

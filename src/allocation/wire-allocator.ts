@@ -13,6 +13,7 @@ import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { RestorePause } from "./admit/restore-pause.ts";
 import { AllocationEngine, type EngineOptions } from "./engine.ts";
+import { watchStoppedPods } from "./matches/local/game-exits.ts";
 import { type Pipeline, type PipelineOptions, pipelineToEngine } from "./pipeline.ts";
 
 /** How long a new replica waits for the sets' weights. Without them, it takes a rejected version for a normal one. */
@@ -40,6 +41,8 @@ export function wireAllocator(
   const nodes = createInformer(client, NODES, { ...cache, transform: trimNode });
   const weightedSets = createInformer(client, GAMESERVERSETS, { ...cache, labelSelector: ALLOCATION_WEIGHT_LABEL });
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
+  // The processor serves no call that reports a stop.
+  const pods = options.isProcessor ? undefined : watchStoppedPods(client, cache);
   const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow({ gameServers, nodes });
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
@@ -59,7 +62,7 @@ export function wireAllocator(
     log,
     replicated: true,
   });
-  const { runnables, ...allocator } = pipelineToEngine(engine, { ...options, gameServers }, restores);
+  const { runnables, ...allocator } = pipelineToEngine(engine, { ...options, gameServers, pods }, restores);
   // Readiness does not depend on these, so that an account that may not list them can still allocate.
   const optional: Runnable[] = [
     {
@@ -68,6 +71,7 @@ export function wireAllocator(
       ready: () => Promise.race([weightedSets.ready(), new Promise<void>((end) => clock.after(WEIGHTS_WAIT_MS, end))]),
     },
     { name: autoscalers.name, run: (signal) => autoscalers.run(signal) },
+    ...(pods ? [{ name: pods.name, run: (signal: AbortSignal) => pods.run(signal) }] : []),
   ];
   return { ...allocator, runnables: [gameServers, nodes, ...optional, recorder, ...runnables] };
 }

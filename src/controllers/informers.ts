@@ -145,8 +145,8 @@ function trimContainer({ name, containerID, state, lastState }: ContainerStatus)
 function trimState({ running, terminated, waiting }: ContainerState = {}): ContainerState | undefined {
   if (isBlocked({ waiting })) return { waiting };
   if (!terminated) return running && { running };
-  const { exitCode, signal, reason, message, finishedAt } = terminated;
-  return { terminated: { exitCode, signal, reason, message, finishedAt } };
+  const { exitCode, signal, reason, message, finishedAt, containerID } = terminated;
+  return { terminated: { exitCode, signal, reason, message, finishedAt, containerID } };
 }
 
 /**

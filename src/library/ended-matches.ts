@@ -23,7 +23,7 @@ interface CheckResponse {
 }
 
 /** An ended match that no allocator remembers. */
-const FORGOTTEN: Match = {
+export const FORGOTTEN: Match = {
   ...{ state: "Ended", outcome: "Unknown", endReason: "Unknown", endCause: "Unknown", endedBy: "" },
   ...{
     matchId: "",
@@ -36,7 +36,8 @@ const FORGOTTEN: Match = {
     nodeName: "",
   },
   ...{ address: "", addresses: [], ports: [], labels: {}, annotations: {}, counters: {}, lists: {} },
-  ...{ shared: false, draining: false, startedAt: "", lastAllocatedAt: "", endedAt: "" },
+  ...{ shared: false, draining: false, startedAt: "", lastAllocatedAt: "", endedAt: "", endedAtExact: false },
+  ...{ stopResult: "Unknown", stopFailure: "", stopExitCode: 0, stopSecondsLeft: 0 },
 };
 
 export async function* endedMatches(

@@ -12,7 +12,7 @@ import { StadionError, type StadionErrorCode } from "#operations/errors.ts";
 import { changeImages } from "#operations/images.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { joinMatch } from "./join-match.ts";
+import { findMatch, joinMatch } from "./join-match.ts";
 import { get, logs, remove } from "./objects.ts";
 import { allocate, apply, callMatches, createToken, waitForFleet } from "./operations.ts";
 import { BOOLEAN, COMMAND, check, checkOptions, OBJECT, TEXT } from "./parameters.ts";
@@ -51,6 +51,7 @@ export class ClusterHost {
         allocate,
         callMatches,
         joinMatch,
+        findMatch,
         createToken,
         get,
         logs,

@@ -1,4 +1,4 @@
-/** `LocalCluster.joinMatch`, as the host process runs it. */
+/** The match calls of `LocalCluster` that take a result, as the host process runs them. */
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -16,13 +16,18 @@ export function joinMatch(
   signal: AbortSignal,
 ): Promise<JsonObject> {
   const party = checkOptions<JoinOptions>(options, { players: NAMES, list: NAME, holdSeconds: POSITIVE });
+  return callMatches(transport, "joinMatch", { ...nameOf(match), ...party }, signal);
+}
+
+export const findMatch = (
+  { transport }: Connection,
+  { match }: HostRequest["params"],
+  signal: AbortSignal,
+): Promise<JsonObject> => callMatches(transport, "getMatch", { ...nameOf(match) }, signal);
+
+function nameOf(match: unknown): MatchOptions {
   const name = isJsonObject(match) && "state" in match ? nameOfResult(match as never) : match;
-  return callMatches(
-    transport,
-    "joinMatch",
-    { ...checkOptions<MatchOptions>(name, MATCH_NAME, "match"), ...party },
-    signal,
-  );
+  return checkOptions<MatchOptions>(name, MATCH_NAME, "match");
 }
 
 /** A `Match` does not say which namespace it is from, so its caller can add that. */

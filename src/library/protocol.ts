@@ -10,6 +10,7 @@ export interface HostRequest {
     | "allocate"
     | "callMatches"
     | "joinMatch"
+    | "findMatch"
     | "createToken"
     | "get"
     | "logs"

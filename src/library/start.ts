@@ -9,10 +9,11 @@ import { findNode } from "#runtime/pinned-node.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { messageOf } from "../runtime/describe-error.ts";
 import { endedMatches } from "./ended-matches.ts";
-import type { EndMatchResult, Match } from "./match-types.ts";
+import type { EndMatchResult, Match, MatchOptions } from "./match-types.ts";
 import { decode, encode, type HostRequest, type HostResponse } from "./protocol.ts";
 import { removeDataFolder } from "./remove-data-folder.ts";
 import type { ClusterEndpoints, LocalCluster, StartOptions } from "./types.ts";
+import { waitForStop } from "./wait-for-stop.ts";
 
 /** The data folder holds Unix sockets, whose paths are limited to about 100 bytes. */
 const MAX_TMPDIR_BYTES = 60;
@@ -60,6 +61,7 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
         });
         return { result, gameServerName };
       },
+      waitForStop: (match, options) => waitForStop(host, match as MatchOptions, options?.signal),
       createToken: (name, options = {}) => host.call("createToken", { name, options }),
       // A name that is undefined by mistake must not turn into a list.
       get: (kind: string, ...rest: unknown[]) =>

@@ -168,6 +168,8 @@ export interface LocalCluster extends ClusterEndpoints, AsyncDisposable {
   confirm(options: MatchOptions): Promise<{ readonly gameServerName: string }>;
   /** Shuts a match's server down. Rejects with the reason `SERVER_SHARED` if it hosts other matches too. */
   endMatch(options: MatchOptions): Promise<EndMatchResult>;
+  /** Waits until a match has ended and its `stopResult` is no longer `Stopping`. It takes a match as `joinMatch` does. */
+  waitForStop(match: MatchOptions | Match | Allocation, options?: { readonly signal?: AbortSignal }): Promise<Match>;
   /** Resolves with a bearer token for `allocatorUrl`. `delete("allocatortoken", name)` revokes it. */
   createToken(name: string, options?: TokenOptions): Promise<string>;
   /** Reads an object. `kind` is any name that `stadion get` accepts. Rejects with the code `Refused` if it does not exist. */

@@ -9,6 +9,7 @@
  * | confirm        | allocate  | `request` (`timeoutMs`) | None. It uses the result's own method.                    |
  * | confirmMatch   | open      | `match` or `stored`, and `request` (`timeoutMs`) | None                             |
  * | getMatch       | open      | The same                | The match                                                 |
+ * | waitForStop    | open      | The same                | The match                                                 |
  * | endMatch       | open      | The same                | `Ended`, `AlreadyEnded` or `NotFound`                     |
  * | listMatches    | open      | `request`               | `{ matches, error }`, with the error that ended the list  |
  * | listMatchesPage | open     | `request`               | The page                                                  |
@@ -77,6 +78,7 @@ export interface Client {
   allocate(request?: Request): Call<Result>;
   confirm(match: MatchName | Stored, options?: Timeout): Call<unknown>;
   getMatch(match: MatchName | Stored, options?: Timeout): Call<Match & Stored>;
+  waitForStop(match: MatchName | Stored, options?: Timeout): Call<Match>;
   endMatch(match: MatchName | Stored, options?: Timeout): Call<EndResult>;
   listMatches(request?: Omit<ListMatchesRequest, "signal">): Call<{ matches: Match[]; error?: Reply["error"] }>;
   listMatchesPage(request?: Omit<MatchPageRequest, "signal">): Call<MatchPage>;
@@ -175,6 +177,7 @@ export class Driver {
       },
       confirm: (match, options) => call({ op: "confirmMatch", ...named(match), request: { ...options } }),
       getMatch: (match, options) => call({ op: "getMatch", ...named(match), request: { ...options } }, toMatch),
+      waitForStop: (match, options) => call({ op: "waitForStop", ...named(match), request: { ...options } }, toMatch),
       joinMatch: (match, seats, options) =>
         call({ op: "joinMatch", ...named(match), request: { seats, ...options } }, toMatch),
       endMatch: (match, options) => call({ op: "endMatch", ...named(match), request: { ...options } }),

@@ -119,6 +119,17 @@ public sealed class AllocatorClient : IDisposable
     public async Task<EndResult> EndMatchAsync(MatchName match, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
         (await AskAsync("end", match, timeout, cancellationToken).ConfigureAwait(false)).Body.Result ?? EndResult.NotFound;
 
+    /// <summary>Waits until a match has ended and its StopResult is no longer Stopping. The timeout is for each lookup. Needs the permission <c>read</c>.</summary>
+    /// <exception cref="MatchNotFoundException">No match has the ID or world. A forgotten match that is named by a result gets Unknown instead.</exception>
+    public Task<MatchInfo> WaitForStopAsync(MatchName match, CancellationToken cancellationToken = default) => WaitForStopAsync(match, null, cancellationToken);
+
+    /// <inheritdoc cref="WaitForStopAsync(MatchName, CancellationToken)"/>
+    public Task<MatchInfo> WaitForStopAsync(MatchName match, TimeSpan? timeout, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(match);
+        return StopWait.RunAsync(each => GetMatchAsync(each, timeout, cancellationToken), match, match.Namespace ?? options.Namespace, cancellationToken);
+    }
+
     /// <summary>The matches that have not ended. If a cluster fails, it throws after the matches of the others. Needs the permission <c>read</c>.</summary>
     public async IAsyncEnumerable<MatchInfo> ListMatchesAsync(
         ListMatchesRequest? request = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)

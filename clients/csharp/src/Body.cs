@@ -41,6 +41,10 @@ internal sealed record Body
     public string? Outcome { get; init; }
     public string? EndCause { get; init; }
     public string[]? MatchIdLabels { get; init; }
+    public string? StopResult { get; init; }
+    public string? StopFailure { get; init; }
+    public int StopExitCode { get; init; }
+    public bool EndedAtExact { get; init; }
 
     public Body[]? Matches { get; init; }
     public string? NextPageToken { get; init; }
@@ -89,6 +93,12 @@ internal sealed record Body
         Outcome = Enum.TryParse<MatchOutcome>(Outcome, out var outcome) ? outcome : null,
         EndCause = EndCause is { Length: > 0 } ? EndCause : EndReason ?? "",
         MatchIdLabels = MatchIdLabels ?? [],
+        // An older allocator gives no result, and may give no outcome or cause either.
+        StopResult = Enum.TryParse<StopResult>(StopResult, out var stop) ? stop
+            : Outcome is { Length: > 0 } || (State == MatchState.Ended && EndCause is not { Length: > 0 }) ? Client.StopResult.Unknown : null,
+        StopFailure = StopFailure ?? "",
+        StopExitCode = StopExitCode,
+        EndedAtExact = EndedAtExact,
     };
 
     private T To<T>(string endpoint) where T : MatchServer, new() => new()

@@ -93,6 +93,18 @@ public sealed record MatchInfo : MatchServer
 
     /// <summary>The value of the label <c>match</c> for each ID that the server remembers.</summary>
     public IReadOnlyList<string> MatchIdLabels { get; init; } = [];
+
+    /// <summary>How the game stopped after the match, and so whether it had time to save. Null until the match has an outcome.</summary>
+    public StopResult? StopResult { get; init; }
+
+    /// <summary>With the result Failed: Crashed or Killed.</summary>
+    public string StopFailure { get; init; } = "";
+
+    /// <summary>The game's exit code, with Failed, or with Unknown if it is that of a stop signal. Otherwise 0.</summary>
+    public int StopExitCode { get; init; }
+
+    /// <summary>If false, EndedAt is only when the end was noticed.</summary>
+    public bool EndedAtExact { get; init; }
 }
 
 public sealed record ServerAddress(string Type, string Address);
@@ -109,6 +121,10 @@ public enum MatchState { Loading, Running, Ended }
 
 [JsonConverter(typeof(JsonStringEnumConverter<MatchOutcome>))]
 public enum MatchOutcome { Unknown, Completed, Failed, Disrupted, Cancelled }
+
+/// <summary>None means that the game called Ready, or that the match failed.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<StopResult>))]
+public enum StopResult { Unknown, Stopping, Clean, Failed, None }
 
 [JsonConverter(typeof(JsonStringEnumConverter<EndResult>))]
 public enum EndResult { Ended, AlreadyEnded, NotFound }

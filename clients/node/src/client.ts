@@ -11,6 +11,7 @@ import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
 import { check, checkSeats, identityOf, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
 import { RetryBudget } from "./retry-budget.ts";
+import { waitForStop } from "./stop-wait.ts";
 import type {
   AllocateRequest,
   Allocation,
@@ -138,6 +139,15 @@ export class AllocatorClient {
   /** Shuts a match's server down, unless it hosts other matches too. Needs the permission `end`. */
   async endMatch(match: MatchName, options: CallOptions = {}): Promise<EndResult> {
     return (await this.#ask("end", match, options)).body.result ?? "NotFound";
+  }
+
+  /**
+   * Waits until a match has ended and its `stopResult` is no longer `Stopping`. `timeoutMs` is for each lookup. It rejects like
+   * `getMatch`, but a forgotten match that is named by a result gets `Unknown`.
+   */
+  waitForStop(match: MatchName, options: CallOptions = {}): Promise<Match> {
+    const named = { ...match, namespace: match?.namespace || this.#namespace };
+    return waitForStop((each) => this.getMatch(each, options), named, options.signal);
   }
 
   /** The matches that have not ended. If a cluster fails, it throws after the matches of the others. Needs the permission `read`. */

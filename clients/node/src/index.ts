@@ -28,4 +28,5 @@ export type {
   Outcome,
   Seats,
   Selector,
+  StopResult,
 } from "./types.ts";

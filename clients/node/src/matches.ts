@@ -58,5 +58,10 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     outcome: body.outcome ?? "",
     endCause: body.endCause || (body.endReason ?? ""),
     matchIdLabels: body.matchIdLabels ?? [],
+    // An older allocator gives no result, and may give no outcome or cause either.
+    stopResult: body.stopResult || (body.outcome || (body.state === "Ended" && !body.endCause) ? "Unknown" : ""),
+    stopFailure: body.stopFailure ?? "",
+    stopExitCode: body.stopExitCode ?? 0,
+    endedAtExact: body.endedAtExact ?? false,
   };
 }

@@ -221,7 +221,18 @@ export interface Match extends Server {
   readonly endCause?: string;
   /** The value of the label `match` for each ID that the server remembers. */
   readonly matchIdLabels?: readonly string[];
+  /** How the game stopped after the match, and so whether it had time to save. Empty until the match has an outcome. */
+  readonly stopResult?: StopResult | "";
+  /** With the result `Failed`: `Crashed` or `Killed`. */
+  readonly stopFailure?: string;
+  /** The game's exit code, with `Failed`, or with `Unknown` if it is that of a stop signal. Otherwise 0. */
+  readonly stopExitCode?: number;
+  /** If false, `endedAt` is only when the end was noticed. */
+  readonly endedAtExact?: boolean;
 }
+
+/** `None` means that the game called `Ready()`, or that the match failed. */
+export type StopResult = "Stopping" | "Clean" | "Failed" | "Unknown" | "None";
 
 /** The end of one stored result, whose `matchId` it has. */
 export interface EndedMatch extends Match {

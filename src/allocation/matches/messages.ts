@@ -73,8 +73,17 @@ export function runningMessage({ names, server }: RunningMatch, includeValues: b
   });
 }
 
-/** It has no `outcome`, which `LocalEnds` adds once that is final. */
-export const endedMessage = ({ names, reason, cause, endedBy, startedAt, endedAt }: EndedMatch): Match =>
+/** It has no `outcome` or stop, which `LocalEnds` adds once the outcome is final. */
+export const endedMessage = ({
+  names,
+  reason,
+  cause,
+  endedBy,
+  startedAt,
+  endedAt,
+  seenAt,
+  recordedAt,
+}: EndedMatch): Match =>
   create(MatchSchema, {
     ...fieldsOf(names),
     state: "Ended",
@@ -82,7 +91,8 @@ export const endedMessage = ({ names, reason, cause, endedBy, startedAt, endedAt
     endCause: cause,
     endedBy,
     startedAt: timeOf(startedAt),
-    endedAt: timeOf(endedAt),
+    endedAt: timeOf(endedAt ?? recordedAt ?? seenAt),
+    endedAtExact: endedAt !== undefined,
   });
 
 type Ranked = Pick<Match, "state" | "generation" | "startedAt" | "matchUid">;
@@ -103,12 +113,12 @@ export const bestOf = (matches: readonly Match[]): Match | undefined => matches.
  * decides its server.
  */
 export function serversMessage({ running, ended }: Found, matchId: string, now: number): MatchServer[] {
-  const message = ({ names, startedAt, endedAt = now, reason }: EndedMatch, server?: GameServer): MatchServer => {
+  const message = ({ names, startedAt, seenAt = now, reason }: EndedMatch, server?: GameServer): MatchServer => {
     const { replaced, ...mark } = markIn(names, matchId);
     const state = server
       ? { state: replaced ? "Replaced" : "Running", nonce: nonceOf(server) }
       : // Ending a replaced server does not end the match.
-        { state: "Ended", endReason: replaced ? "Replaced" : reason, endedMsAgo: Math.round(now - endedAt) };
+        { state: "Ended", endReason: replaced ? "Replaced" : reason, endedMsAgo: Math.round(now - seenAt) };
     return create(MatchServerSchema, { ...fieldsOf(names), ...mark, ...state, startedAt: timeOf(startedAt) });
   };
   // The first report of an end is the one that has its time.

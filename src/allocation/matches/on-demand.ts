@@ -8,6 +8,7 @@ import { Admission } from "../admit/admission.ts";
 import { RestorePause } from "../admit/restore-pause.ts";
 import type { ApiCheck } from "../route/api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "../route/cluster-monitor.ts";
+import { watchStoppedPods } from "./local/game-exits.ts";
 import { type Matches, type MatchServiceOptions, matchService } from "./wire.ts";
 
 export type OnDemandOptions = ClusterOptions &
@@ -22,11 +23,21 @@ export function matchesOnDemand(checkApi: ApiCheck, options: OnDemandOptions): M
     const restores = namespace ? new RestorePause({ client, namespace, clock, log }) : undefined;
     const cache = { clock, log, random, acceptList: restores?.acceptList, transform: shareEqualParts<GameServer>() };
     const gameServers = createInformer(client, GAMESERVERS, cache);
+    const pods = watchStoppedPods(client, { clock, log, random });
     const policies = new ClusterMonitor(checkApi, options);
     // This process has no engine, so it allocates no server itself.
     const admission = new Admission(0, clock);
-    matches = matchService({ client, admission, gameServers, policies, restores, metrics: options.metrics, clock });
-    needed.resolve([gameServers, policies]);
+    matches = matchService({
+      client,
+      admission,
+      gameServers,
+      pods,
+      policies,
+      restores,
+      metrics: options.metrics,
+      clock,
+    });
+    needed.resolve([gameServers, pods, policies]);
     return matches;
   };
   return {

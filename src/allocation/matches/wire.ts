@@ -25,6 +25,7 @@ import { joinAcrossClusters } from "./clusters/joins.ts";
 import { AcrossClusters } from "./clusters/matches.ts";
 import { type FindPlaces, findPlaces, type Policies } from "./clusters/places.ts";
 import { LocalEnds, type ServerCache } from "./local/ends.ts";
+import { GameExits, type PodCache } from "./local/game-exits.ts";
 import { LocalJoins } from "./local/joins.ts";
 import { MatchIndex } from "./local/match-index.ts";
 import { LocalMatches } from "./local/matches.ts";
@@ -36,6 +37,8 @@ const MAX_CALLER_LENGTH = 128;
 export interface MatchServiceOptions {
   readonly client: Client;
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready"> & ServerCache;
+  /** At least the stopped Pods of game servers. Without them, no stop of a container is known to be clean. */
+  readonly pods?: PodCache | undefined;
   readonly admission: Admission;
   readonly policies: Policies;
   /** Absent in front of the processor, which serves the joins. */
@@ -54,7 +57,7 @@ export function matchService(options: MatchServiceOptions): Matches & { readonly
   const { client, admission, gameServers, policies, joinServer, restores, metrics, clock } = options;
   const index = new MatchIndex(clock, () => gameServers.isStale === true);
   gameServers.addHandler(index);
-  const ends = new LocalEnds(index, gameServers, clock);
+  const ends = new LocalEnds(index, gameServers, new GameExits(options.pods), clock);
   const matches = new LocalMatches(index, ends, client, admission, clock, () => metrics?.abandoned());
   const joins = joinServer && new LocalJoins(index, matches.lookupsForJoins(), joinServer, clock);
   const inCluster = joins ? withJoins(serving(matches), (...all) => joins.join(...all)) : serving(matches);

@@ -38,6 +38,7 @@ const Ending = Type.Object({
   matchUid: text("The UID of its match, if it ended in one."),
   matchEndReason: text("That match's endReason, as GetMatch reports it."),
   matchEndCause: text("That match's endCause, from which its outcome follows."),
+  matchEndedAt: Type.Optional(time("When that match ended, if the write that ended it stored the time.")),
   lastState: text("Its state before it ended. Absent if it ended while no controller was watching."),
   createdAt: Type.Optional(time("When it was created.")),
   matchStartedAt: Type.Optional(time("When it changed to Allocated, if it ended in a match.")),

@@ -1,5 +1,7 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { MatchCallName } from "#api/allocation/resources.ts";
+import type { StopFailure } from "#api/core/container-exit.ts";
+import { describeFailedStop } from "#api/endings/end-reason.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -17,6 +19,7 @@ import {
   withoutKind,
 } from "../arguments.ts";
 import { waitForEnd } from "../match/wait-for-end.ts";
+import { waitForStop } from "../match/wait-for-stop.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
@@ -53,6 +56,8 @@ type Match = Readonly<
 > & {
   readonly outcome?: string;
   readonly endCause?: string;
+  readonly stopResult?: string;
+  readonly stopFailure?: string;
   readonly ports: readonly { readonly name: string; readonly port: number }[];
 };
 
@@ -143,8 +148,12 @@ export function addMatch(program: Command, session: Session): void {
       ? `The match on ${gameServerName} was ended.`
       : `The match on ${gameServerName} had already ended.`,
   );
-  naming("wait", "wait for a match to end; exits with 0 only if it has completed")
-    .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; no limit by default", durationMs)
+  naming("wait", "wait for a match to end and its game to stop; fails unless it has completed, and if the stop fails")
+    .option(
+      "--timeout <duration>",
+      "how long to wait for the outcome, such as 90 (seconds) or 10m; no limit by default",
+      durationMs,
+    )
     .action((matchId: string | undefined, options: WaitOptions) => wait(session, matchId, options));
 }
 
@@ -162,21 +171,32 @@ async function wait(session: Session, matchId: string | undefined, options: Wait
   const { timeout, output } = options;
   const request = requestOf(matchId, options);
   await using connection = session.connect();
-  const waiting = (signal: AbortSignal) =>
-    waitForEnd(request, {
-      getMatch: (names) => callMatches(connection.transport, "getMatch", names as JsonObject, signal),
-      warn: (message) => session.terminal.err(`Warning: ${oneLine(message)}`),
-      signal,
-      clock,
-    });
-  const end = await (timeout
+  const polling = {
+    getMatch: (names: object, signal: AbortSignal) =>
+      callMatches(connection.transport, "getMatch", names as JsonObject, signal),
+    warn: (message: string) => session.terminal.err(`Warning: ${oneLine(message)}`),
+    clock,
+  };
+  const waiting = (signal: AbortSignal) => waitForEnd(request, { ...polling, signal });
+  const ended = await (timeout
     ? Deadline.after(clock, timeout).run(session.interrupted, waiting)
     : waiting(session.interrupted)
   ).catch((error: unknown) => {
     throw error === TIMED_OUT ? new StadionError("TimedOut", "the match has not ended in time") : error;
   });
+  const end = await waitForStop(options.namespace, ended, { ...polling, signal: session.interrupted });
   session.terminal.out(output === "table" ? tableOf([end as unknown as Match]) : await formatted(end, output));
   if (end.outcome !== "Completed") throw StadionError.alreadyReported("Refused");
+  const { stopResult, stopFailure, stopExitCode } = end;
+  if (stopResult === "Failed") {
+    const failure = describeFailedStop(stopFailure as StopFailure);
+    throw new StadionError(
+      "StopFailed",
+      `the match has completed${failure} (exit code ${stopExitCode}), so it may not have saved`,
+    );
+  }
+  const exit = stopExitCode ? `exited with ${stopExitCode}, the code of a stop signal` : "was not seen to exit";
+  if (stopResult === "Unknown") polling.warn(`the game ${exit}, so it may not have saved`);
 }
 
 function addLabels(selector: string, before: Labels = {}): Labels {
@@ -219,6 +239,7 @@ function tableOf(matches: readonly Match[]): string {
     OUTCOME: ({ outcome = "" }) => outcome,
     REASON: ({ endReason, endedBy }) => (endedBy ? `${endReason} by ${endedBy}` : endReason),
     CAUSE: ({ endReason, endCause = "" }) => (endCause === endReason ? "" : endCause),
+    STOP: ({ stopResult = "", stopFailure }) => (stopFailure ? `${stopResult}: ${stopFailure}` : stopResult),
   };
   const columns = Object.entries(cells).filter(([, cell]) => matches.some(cell));
   const rows = matches.map((match) => columns.map(([, cell]) => oneLine(cell(match)) || "<none>"));

@@ -6,6 +6,7 @@ import { TransportError } from "#kube/transport/transport.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { timed } from "#tests/controller-harness/scripted-places.ts";
 import { waitForEnd } from "./wait-for-end.ts";
+import { waitForStop } from "./wait-for-stop.ts";
 
 const MISS = statusError("NotFound", "no such match", { causes: [toCause({ reason: "MATCH_NOT_FOUND" })] });
 const DOWN = statusError("ServiceUnavailable", "down");
@@ -35,4 +36,31 @@ test.each<[string, Reply[], Record<string, Reply>, object]>([
   };
   const waiting = waitForEnd({}, { getMatch, warn: () => {}, signal: new AbortController().signal, clock });
   expect(await timed(clock, waiting)).toMatchObject(expected);
+});
+
+const stop = (stopResult: string, more = {}) => ({ ...ended("a", "Completed"), stopResult, ...more });
+const STOPPING = stop("Stopping", { stopSecondsLeft: 40 });
+const KILLED = stop("Failed", { stopFailure: "Killed" });
+
+test.each<[string, JsonObject, Reply[], object]>([
+  ["an outage and a replica that lags", STOPPING, [STOPPING, DOWN, LOST, on("a"), KILLED], KILLED],
+  ["an outage that outlasts the stop", STOPPING, [DOWN], stop("Unknown")],
+  ["a replica that never sees the exit", STOPPING, [STOPPING], stop("Unknown")],
+  ["a restart that leaves nothing", STOPPING, [MISS], stop("Unknown")],
+  ["a restart that loses the outcome", STOPPING, [stop("Unknown", { outcome: "Unknown" })], stop("Unknown")],
+  ["a record that only the server's name finds", stop("Unknown"), [KILLED], KILLED],
+  ["an allocator of 0.11.0", ended("a", "Completed"), [ended("a", "Completed")], stop("Unknown")],
+])("a wait for the stop through %s", async (_, end, replies, expected) => {
+  const clock = new FakeClock();
+  const getMatch = async (): Promise<JsonObject> => {
+    const reply = (replies.length > 1 ? replies.shift() : replies[0]) as Reply;
+    return reply instanceof Error ? Promise.reject(reply) : reply;
+  };
+  const started = clock.now();
+  const options = { getMatch, warn: () => {}, signal: new AbortController().signal, clock };
+  const waiting = waitForStop("default", end, options).then((match) => ({
+    ...match,
+    isInTime: clock.now() - started <= 40_000,
+  }));
+  expect(await timed(clock, waiting)).toMatchObject({ ...expected, isInTime: true });
 });

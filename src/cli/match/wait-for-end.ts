@@ -6,20 +6,20 @@ import { errorInfoIn } from "#operations/allocation-failure.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 
-const POLL_MS = 250;
-const RETRY_MS = 1000;
+export const POLL_MS = 250;
+export const RETRY_MS = 1000;
 
 type Names = Partial<Record<"namespace" | "region" | "gameServerName" | "matchUid", string | undefined>>;
 
-interface WaitOptions {
-  readonly getMatch: (request: Names) => Promise<JsonObject>;
+export interface WaitOptions {
+  readonly getMatch: (request: Names, signal: AbortSignal) => Promise<JsonObject>;
   /** Called once for each outage. */
   readonly warn: (message: string) => void;
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
 
-const isMiss = (error: unknown): boolean => errorInfoIn(error)?.reason === "MATCH_NOT_FOUND";
+export const isMiss = (error: unknown): boolean => errorInfoIn(error)?.reason === "MATCH_NOT_FOUND";
 
 /** Resolves with the ended match. Rejects if the match was never found, or the request is refused. */
 export async function waitForEnd(request: Names, options: WaitOptions): Promise<JsonObject> {
@@ -47,7 +47,8 @@ export async function waitForEnd(request: Names, options: WaitOptions): Promise<
 }
 
 /** Follows the match to a replacement, but not to a new match with its name. */
-async function lookUp(request: Names, last: JsonObject | undefined, { getMatch }: WaitOptions): Promise<JsonObject> {
+async function lookUp(request: Names, last: JsonObject | undefined, options: WaitOptions): Promise<JsonObject> {
+  const getMatch = (names: Names): Promise<JsonObject> => options.getMatch(names, options.signal);
   if (!last) return getMatch(request);
   const found = await getMatch(request).catch((error: unknown) => (isMiss(error) ? undefined : Promise.reject(error)));
   const isLast = found?.matchUid === last.matchUid;

@@ -10,6 +10,7 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { withEndTime } from "#rules/match/end-cause.ts";
 import { CLAIM_KEY_ANNOTATION } from "#rules/match/keys.ts";
 import { isSameMatch, type PendingClaim, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -142,10 +143,11 @@ class ClaimReconciler {
 
   /** The update is conditional on the unconfirmed version, so a concurrent confirmation or allocation wins. */
   async #shutDown({ server, deadline }: Tracked): Promise<void> {
-    const { client, recorder } = this.#options;
+    const { client, recorder, clock } = this.#options;
     const start = readMatch(server).startedAt ?? deadline;
     await this.#markKey(server);
-    const stored = await this.#call(client.update(GAMESERVERS, endedBy(server, "Shutdown", "ClaimTimeout")));
+    const ended = withEndTime(server, endedBy(server, "Shutdown", "ClaimTimeout"), clock.now());
+    const stored = await this.#call(client.update(GAMESERVERS, ended));
     if (stored)
       recorder.event(
         stored,

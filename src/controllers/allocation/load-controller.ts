@@ -7,6 +7,7 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { withEndTime } from "#rules/match/end-cause.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { SdkCheck } from "../sdk-check.ts";
 import type { ClaimControllerOptions } from "./claim-controller.ts";
@@ -57,7 +58,8 @@ export function createLoadController(options: ClaimControllerOptions): Controlle
           : await check?.poll(server, (asking) => client.update(GAMESERVERS, asking));
       if (typeof result === "object") waits.push(result.requeueAfterMs);
       else if (result !== "silent" || reason === "MaxLoadSeconds") {
-        const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", reason));
+        const ended = withEndTime(server, endedBy(server, "Shutdown", reason), clock.now());
+        const stored = await client.update(GAMESERVERS, ended);
         return void recorder.event(
           stored,
           "Warning",

@@ -15,7 +15,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
-import { withEndCause } from "#rules/match/end-cause.ts";
+import { endTimeByPod, withEndCause, withEndTime } from "#rules/match/end-cause.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -170,10 +170,9 @@ function createFollower(
       }
       // Retry, because a Pod that never reaches the cache can be deleted without an event.
       if (!verdict) throw new ExpectedRetry("waiting for the cache");
-      const next = withEndCause(gameServer, verdict.gameServer, {
-        ...surroundingsOf(informers, gameServer),
-        pod: ownPod(seen),
-      });
+      const pod = ownPod(seen);
+      const explained = withEndCause(gameServer, verdict.gameServer, { ...surroundingsOf(informers, gameServer), pod });
+      const next = withEndTime(gameServer, explained, endTimeByPod(gameServer, pod, clock.now()));
       const written = own.wrote(await client.update(GAMESERVERS, next));
       recorder.event(written, verdict.note.type, verdict.note.reason, verdict.note.message);
     },

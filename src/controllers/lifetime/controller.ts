@@ -11,6 +11,7 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { isMarkedForAge } from "#rules/gameserver/lifetime.ts";
 import { scheduledAt } from "#rules/gameserver/why-not-ready.ts";
+import { withEndTime } from "#rules/match/end-cause.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -68,7 +69,7 @@ export function createLifetimeController(options: LifetimeControllerOptions): Co
       const result = await entry.check.poll(server, (asking) => client.update(GAMESERVERS, asking));
       if (typeof result === "object") return result;
     }
-    const written = await client.update(GAMESERVERS, decision.write);
+    const written = await client.update(GAMESERVERS, withEndTime(server, decision.write, clock.now()));
     if (decision.note) recorder.event(written, decision.note.type, EVENT_REASONS[period.kind], decision.note.message);
   };
 

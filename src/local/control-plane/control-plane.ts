@@ -125,6 +125,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   const allocator = pipelineToEngine(engine, {
     client,
     gameServers,
+    pods,
     gates,
     metrics,
     countCall,

@@ -5,7 +5,7 @@ import { isLaunching } from "../gameserver/launch.ts";
 
 /** Why a match ended, as exactly as is known. `Unhealthy` means that no cause was stored. */
 export type EndCause = EndReason | "Unhealthy" | "Replaced" | "Unknown";
-type MatchOutcome = Outcome | "Unknown";
+export type MatchOutcome = Outcome | "Unknown";
 
 export const isEndReason = (text: string): text is EndReason => Object.hasOwn(END_REASONS, text);
 

@@ -3,7 +3,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { hasEnded } from "../endings/classify.ts";
 import { outcomeOf } from "../endings/match-outcome.ts";
-import { type EndedMatch, isFinal, namesOf, revised } from "./decide-match.ts";
+import { type EndedMatch, isFinal, namesOf, revised, storedFacts } from "./decide-match.ts";
+import { UNKNOWN_STOP } from "./decide-stop.ts";
 import { isInMatch, readMatch } from "./read.ts";
 
 /** `SERVER_UID/VERSION`, with the server's version before the allocation, or `SERVER_UID/tMILLISECONDS`. */
@@ -40,6 +41,7 @@ export function decideCheck({ matchUid, server, ended, now }: CheckSnapshot): Ch
   if (startedAt && Number(startedAt) !== readMatch(server).readyAfter) return "missing";
   // A server that fails is never used again, so one that goes on has ended its match normally.
   const past = { ...names, matchUids: [matchUid], matchId: "", matchLabels: [], world: "", marks: undefined };
-  const unseen = { endedBy: undefined, startedAt: undefined, endedAt: undefined, holdMs: 0 };
-  return revised({ names: past, reason: "Completed", cause: "Completed", ...unseen }, server);
+  const unseen = { endedBy: undefined, startedAt: undefined, seenAt: undefined, holdMs: 0 };
+  const facts = storedFacts(past, server) ?? { endedAt: undefined, stop: UNKNOWN_STOP };
+  return revised({ names: past, reason: "Completed", cause: "Completed", ...unseen, ...facts }, server);
 }

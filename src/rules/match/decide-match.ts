@@ -6,7 +6,10 @@ import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { hasEnded, unusedMatch } from "../endings/classify.ts";
 import { type EndCause, isEndReason } from "../endings/match-outcome.ts";
-import { isLaunching } from "../gameserver/launch.ts";
+import { isLaunching, launchesOnAllocation } from "../gameserver/launch.ts";
+import { runOf } from "../gameserver/reuse.ts";
+import { NO_STOP, revisedStop, type Stop, stopOfRun, UNKNOWN_STOP } from "./decide-stop.ts";
+import { storedEndOf } from "./end-time.ts";
 import { DISRUPTED_MATCH_ANNOTATION, END_CAUSE_ANNOTATION } from "./keys.ts";
 import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
@@ -49,9 +52,15 @@ export interface EndedMatch {
   readonly endedBy: string | undefined;
   /** Milliseconds since the epoch. */
   readonly startedAt: number | undefined;
+  /** The time that the end has stored, by its writer's clock. */
   readonly endedAt: number | undefined;
-  /** For how long after `endedAt` the cause may still change. */
+  /** When this process saw the end. */
+  readonly seenAt: number | undefined;
+  /** When the controller saw it, if the end is from a record. */
+  readonly recordedAt?: number | undefined;
+  /** For how long after `seenAt` the cause may still change. */
   readonly holdMs: number;
+  readonly stop: Stop;
   /** True if its server was seen to go on without it, so that no later failure is the match's. */
   readonly wasLeft?: boolean;
 }
@@ -126,24 +135,52 @@ export function goesOn({ names, server }: RunningMatch, later: GameServer | unde
 }
 
 /** Describes how a match ended. `later` is the first version of the server without the match, if any is left. */
-export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
+export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, seenAt?: number): EndedMatch {
   const own = later && later.metadata.uid === server.metadata.uid ? resetAsShutdown(server, later) : undefined;
   const cause = own ? causeIn(server, own, own !== later) : "Unknown";
   // The label of an abandoned server can outlast the repeat that received it, so it must not decide the outcome.
   const reason = ((cause === "Completed" || cause === "LaunchFailed") && unusedMatch(server)) || cause;
   // A request may have stored a UID in a version that was missed. The controller names the match by that.
   const hasNewUid = own && !readMatch(server).uid && readMatch(own).uid && hasSameStart(server, own);
+  const match = { names: hasNewUid ? namesOf(own) : names, server };
   const ended: EndedMatch = {
-    names: hasNewUid ? namesOf(own) : names,
+    names: match.names,
     reason,
     cause,
     endedBy: own && reason === "MatchEnded" ? matchEndedBy(own) : undefined,
     startedAt: readMatch(server).startedAt,
-    endedAt,
+    ...(later && own
+      ? (storedFacts(match.names, later) ?? inferredFacts(match, later, cause))
+      : { endedAt: undefined, stop: UNKNOWN_STOP }),
+    seenAt,
     holdMs: own ? Infinity : 0,
     wasLeft: own !== undefined && isBetweenMatches(own),
   };
   return later && own ? revised(ended, later) : ended;
+}
+
+type EndFacts = Pick<EndedMatch, "endedAt" | "stop">;
+
+/** The time and stop of a match's end, if a later version of its server still has them. */
+export function storedFacts({ matchUids }: Names, later: GameServer): EndFacts | undefined {
+  const end = storedEndOf(matchUids, later);
+  return end && { endedAt: end.time, stop: end.run ? stopOfRun(end.run, later) : NO_STOP };
+}
+
+/** The same for an end that stored neither, such as a deletion. Versions may have been missed in between. */
+function inferredFacts({ names, server }: RunningMatch, later: GameServer, cause: EndCause): EndFacts {
+  const deletedAt = cause === "Deleted" ? Date.parse(later.metadata.deletionTimestamp ?? "") : Number.NaN;
+  // That time has only whole seconds.
+  const endedAt = Math.max(deletedAt, readMatch(server).startedAt ?? 0) || undefined;
+  const run = runOf(server);
+  if (runOf(later) !== run) {
+    const wasReset = runOf(later) === run + 1 && hasSameStart(server, later);
+    return { endedAt, stop: wasReset ? stopOfRun(run, later) : UNKNOWN_STOP };
+  }
+  if (!hasEnded(later)) return { endedAt, stop: launchesOnAllocation(server.spec) ? UNKNOWN_STOP : NO_STOP };
+  const last = lastMatchOf(later);
+  const isLast = last && goesOn({ names, server }, last);
+  return { endedAt, stop: isLast ? stopOfRun(run, later) : UNKNOWN_STOP };
 }
 
 const hasSameStart = (a: GameServer, b: GameServer): boolean => readMatch(a).startedAt === readMatch(b).startedAt;
@@ -167,7 +204,12 @@ function causeIn(before: GameServer, after: GameServer, wasReset: boolean): EndC
 }
 
 /** Corrects an end with what the controller has stored on a later version of its server. */
-export function revised(ended: EndedMatch, later: GameServer): EndedMatch {
+export const revised = (ended: EndedMatch, later: GameServer): EndedMatch => ({
+  ...withStoredCause(ended, later),
+  stop: revisedStop(ended.stop, later),
+});
+
+function withStoredCause(ended: EndedMatch, later: GameServer): EndedMatch {
   const stored = (annotation: string): string | undefined => {
     const [value, matchUid] = later.metadata.annotations?.[annotation]?.split(",") ?? [];
     return matchUid === ended.names.matchUids[0] ? value : undefined;
@@ -189,8 +231,8 @@ function holdMsOf({ cause }: EndedMatch, { metadata, status }: GameServer): numb
 }
 
 /** True once the outcome of an end may be reported. */
-export const isFinal = ({ holdMs, endedAt = Infinity }: EndedMatch, now: number): boolean =>
-  holdMs === 0 || now - endedAt >= holdMs;
+export const isFinal = ({ holdMs, seenAt = Infinity }: EndedMatch, now: number): boolean =>
+  holdMs === 0 || now - seenAt >= holdMs;
 
 /** For a server that has ended: its last version in a match, as far as it shows that. Undefined if it ended outside a match. */
 export function lastMatchOf(ended: GameServer): GameServer | undefined {
@@ -201,9 +243,9 @@ export function lastMatchOf(ended: GameServer): GameServer | undefined {
 }
 
 /** Describes the end of the last match on a server that was not seen before it had ended. */
-export function endOfUnseen(server: GameServer, endedAt?: number): EndedMatch {
+export function endOfUnseen(server: GameServer, seenAt?: number): EndedMatch {
   const last = lastMatchOf(server);
-  const ended = endOf({ names: namesOf(server), server: last ?? server }, server, endedAt);
+  const ended = endOf({ names: namesOf(server), server: last ?? server }, server, seenAt);
   if (last) return ended;
   // The server ended outside a match, unless the controller has stored otherwise.
   const idle = revised({ ...ended, reason: "Completed", cause: "Completed", endedBy: undefined, holdMs: 0 }, server);

@@ -59,6 +59,10 @@ export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
  * would report a cause in the other as the match's `endReason`.
  */
 export const END_CAUSE_ANNOTATION = "stadion.dev/match-end-cause";
+/** `TIME,MATCH_UID[,RUN]`: when the server's last match ended, and the run whose process then stops, if one does. */
+export const MATCH_END_ANNOTATION = "stadion.dev/match-end";
+/** `RUN[,EXIT_CODE]`: how the process of a reused server's earlier run exited. Without a code, the container ends with its code. */
+export const RUN_EXIT_ANNOTATION = "stadion.dev/run-exit";
 
 /** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */
 export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
@@ -217,6 +221,8 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [POD_REFUSAL_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
   [DISRUPTED_MATCH_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [MATCH_END_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [RUN_EXIT_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
   [END_CAUSE_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },
   [ERRORED_AT_ANNOTATION]: { lasts: "server", setBy: "other" },

@@ -31,6 +31,7 @@ import {
   READY_SINCE_ANNOTATION,
   RECOVERED_ANNOTATION,
   RESTART_TEST_ANNOTATION,
+  RUN_EXIT_ANNOTATION,
   SDK_WRITE_ANNOTATION,
   TEST_PINGED_ANNOTATION,
   TEST_SERVER_ANNOTATION,
@@ -77,6 +78,8 @@ export type MatchEvent = Readonly<
   | { type: "EndByCaller"; caller: string; now: number }
   /** The next run begins. A world remains until `CloseWorld`, because the last process may still be saving it. */
   | { type: "Reset"; now: number }
+  /** The process of an earlier run has exited. Without `exitCode`, it is the container's last. */
+  | { type: "MarkRunExit"; run: number; exitCode?: number | undefined }
   /** The world's name is released, so that it can open on another server. */
   | { type: "CloseWorld" }
   | { type: "MarkTestPinged" }
@@ -144,6 +147,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
         : annotate(reset(server, event.now), { [ENDED_BY_ANNOTATION]: event.caller });
     case "Reset":
       return reset(server, event.now);
+    case "MarkRunExit":
+      return annotate(server, { [RUN_EXIT_ANNOTATION]: [event.run, event.exitCode ?? []].flat().join() });
     case "CloseWorld":
       return closeWorld(server);
     case "MarkTestPinged":

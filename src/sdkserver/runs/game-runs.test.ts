@@ -33,7 +33,8 @@ async function inMatch(spec: object = MATCH, maxMatches?: number): Promise<Reusi
 function expectFresh({ metadata, status, spec }: GameServer, state = "Scheduled"): void {
   expect(status).toMatchObject({ state, counters: spec.counters, lists: spec.lists });
   expect(metadata.labels).toEqual(TEMPLATE_LABELS);
-  const bookkeeping = /^(agones.dev\/last-allocated|stadion.dev\/(run|run-start|sdk-write|allocation-writes))$/;
+  const bookkeeping =
+    /^(agones.dev\/last-allocated|stadion.dev\/(run|run-start|run-exit|match-end|sdk-write|allocation-writes))$/;
   expect(Object.keys(metadata.annotations ?? {}).filter((key) => !bookkeeping.test(key))).toEqual([]);
 }
 

@@ -34,6 +34,7 @@ import {
   withReportedRun,
 } from "./decide-run.ts";
 import type { RunEffect, RunEvent, RunFacts, RunState } from "./decide-types.ts";
+import { RunExits } from "./run-exits.ts";
 import { RunView } from "./run-view.ts";
 import { RunWarnings } from "./run-warnings.ts";
 
@@ -62,6 +63,7 @@ export class GameRuns {
   #preparing: Promise<void> | undefined;
   #isStopped = false;
   #stopSteps = 0;
+  readonly #exits: RunExits;
   readonly #warnings: RunWarnings;
   /**
    * True if preparing a run closed another container's health stream, which Agones' SDKs do not reopen. Undefined until
@@ -84,12 +86,15 @@ export class GameRuns {
       signal: this.#closed.signal,
     });
     this.#warnings = new RunWarnings(options, () => this.#stored.current);
+    this.#exits = new RunExits(options);
     let last: GameServer | undefined;
     this.#stored.subscribe((server) => {
       this.#logBoundary(server && boundaryBetween(last, server));
       last = server;
       if (server && outlivesMatch(this.#state, server, this.#view.run))
         this.#session.shutdown().catch((error: unknown) => options.log.warn({ error }, "cannot end the run"));
+      // A launched game's match can end before it has a process.
+      if (server) this.#exits.onChange(server, this.#state.phase === "Idle" ? undefined : this.#view.run);
       this.#wakeReports();
     });
     this.#state = restoredRunState(options.kept.launched);
@@ -118,7 +123,7 @@ export class GameRuns {
     await this.#preparing;
     this.#cancelHealthTimers();
     this.#warnings.endRun();
-    await this.#session.stop(budgetMs);
+    await Promise.all([this.#session.stop(budgetMs), this.#exits.settle(budgetMs)]);
     this.#closed.abort();
   }
 
@@ -132,6 +137,7 @@ export class GameRuns {
       return "hold";
     }
     if (report.mayRestart) return mayRestart(this.#stored.current, report.run) ? "hold" : "exit";
+    this.#exits.onReport(report);
     if (this.#state.phase === "Preparing" || this.#isStopped) return "wait";
     if (report.bothSignalled) {
       this.#warnings.onReport(report, this.#state, await this.#session.read(signal));
@@ -214,7 +220,7 @@ export class GameRuns {
       case "closeWorld":
         return this.#write(server, transition(server, { type: "CloseWorld" }));
       case "endServer": {
-        const marked = transition(server, { type: "MarkLastRun", reason: FAILED_STOP });
+        const marked = transition(this.#exits.addTo(server), { type: "MarkLastRun", reason: FAILED_STOP });
         return this.#write(server, { ...marked, status: { ...server.status, state: "Shutdown" } });
       }
       // Start these two without waiting, because they close the report's own connection.
@@ -340,7 +346,8 @@ export class GameRuns {
         if (refusal) throw new RpcError("FailedPrecondition", refusal);
         if (server && !view.isOver) this.#warnings.onCall(asked, this.#state, server);
         this.#enter(state);
-        return change;
+        const lastExit = this.#exits.before(this.run);
+        return change?.type === "state" && lastExit ? { ...change, lastExit } : change;
       },
       onShown: () => view.isOver || this.#warnings.onRead(),
       pausesHealth: (hasPinged) => !this.#checksHealth(hasPinged),

@@ -9,6 +9,7 @@ import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
 import { isLaunching } from "#rules/gameserver/launch.ts";
 import { whyNotReused } from "#rules/gameserver/reuse.ts";
+import { withEndTime } from "#rules/match/end-cause.ts";
 import { CLAIMED_ANNOTATION, LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import type { MatchEvent } from "#rules/match/transition.ts";
 import { transition } from "#rules/match/transition.ts";
@@ -71,7 +72,9 @@ export function decideWrite(
   const mayReuse = state?.state === "Shutdown" && gameServer.spec.reuse && !endless;
   const obstacle =
     mayReuse && (whyNotReused(gameServer, state.seenAllocation) ?? (isLaunching(asked) && "its game had not loaded"));
-  const wanted = mayReuse && !obstacle ? transition(asked, { type: "Reset", now }) : asked;
+  const next = mayReuse && !obstacle ? transition(asked, { type: "Reset", now }) : asked;
+  // A postponed call has no time, and ends its match only now.
+  const wanted = state && !endless ? withEndTime(gameServer, next, state.at || now) : next;
   // A stale copy may still show the previous match as confirmed or loaded, so both are always written.
   // So is a timed reservation, because its write starts the timer.
   const isRequired =
@@ -101,6 +104,7 @@ const notReused = (why: string): WriteEvent => ({
 /** What a change of state means for the match. One write can end a match and start the next. */
 export function stateEvents(change: StateChange | undefined, endsMatch = false): MatchEvent[] {
   const events: MatchEvent[] = [];
+  if (change?.lastExit) events.push({ ...change.lastExit, type: "MarkRunExit" });
   if (endsMatch) events.push({ type: "End", state: change?.state === "Reserved" ? "Reserved" : "RequestReady" });
   if (change?.state === "Allocated")
     events.push({ type: "AllocateByGame", now: change.at, restartsClock: change.startsMatch });

@@ -50,6 +50,38 @@ export const MATCH_CALLS: Scenarios = {
     expect(await other.endMatch(unknown)).toBe("NotFound");
   },
 
+  async "a wait for the stop follows one match, and never takes a missing result for a clean one"(open) {
+    const endpoint = await (await Cluster.open("a")).endpoint();
+    const client = await open({ url: endpoint.url });
+    const stored = await client.allocate(match);
+    const names = { ...match, gameServerName: "a", matchUid: stored.matchUid };
+    const end = { ...names, state: "Ended", outcome: "Completed", endReason: "Completed", endCause: "Completed" };
+    const stopping = success({ ...end, stopResult: "Stopping" });
+    const killed = { stopResult: "Failed", stopFailure: "Killed", stopExitCode: 137, endedAtExact: true };
+    endpoint.faults.push(success({ ...names, state: "Running" }), stopping, success({ ...end, ...killed }));
+    expect(await client.waitForStop(match)).toMatchObject({ outcome: "Completed", ...killed });
+    expect(endpoint.posts.at(-1)?.body).toMatchObject(names);
+    // As an allocator of 0.11.0 responds.
+    endpoint.faults.push(success(end));
+    expect(await client.waitForStop(stored)).toMatchObject({ outcome: "Completed", stopResult: "Unknown" });
+
+    const forgotten = { name: "gone", matchUid: "uid/1" };
+    endpoint.faults.push(success({ ...end, gameServerName: "gone", matchUid: "uid/1", stopResult: "Stopping" }));
+    expect(await client.waitForStop(match)).toMatchObject({
+      ...forgotten,
+      outcome: "Completed",
+      stopResult: "Unknown",
+    });
+    expect(await client.waitForStop(forgotten)).toMatchObject({
+      ...forgotten,
+      outcome: "Unknown",
+      stopResult: "Unknown",
+    });
+    await expect(client.waitForStop({ matchId: "other" })).rejects.toMatchObject(NOT_FOUND);
+    const call = client.waitForStop(stored);
+    await Promise.all([expect(call).rejects.toMatchObject({ kind: "Cancelled" }), call.cancel()]);
+  },
+
   async "a stored result names its own match, also without an ID, and never that match's replacement"(open) {
     const cluster = await Cluster.open("a", "b", "c");
     const url = await cluster.serve();

@@ -3,10 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
+import { GAME_KINDS, STOPS, stoppingFleet } from "#tests/process-harness/stopping-games.ts";
 import { AllocatorClient, type EndedMatch } from "../../../clients/node/src/index.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { apiAllocator, mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
+import { apiAllocator, fleet as exampleFleet, mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
 import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 
 const cluster = await PodCluster.connect();
@@ -37,7 +38,7 @@ beforeAll(async () => {
   await install();
   // This waits until the Service is routed.
   await mtlsAllocator(cluster);
-  const command = `--kubeconfig ${cluster.sandbox.path("kubeconfig")} token create backend --allow read --namespace default`;
+  const command = `--kubeconfig ${cluster.sandbox.path("kubeconfig")} token create backend --allow read,end --namespace default`;
   const token = (await startCommand(command).ended).out.trim();
   const ca = (await cluster.secret("allocator-tls-ca"))["tls-ca.crt"];
   connect = () => {
@@ -169,6 +170,40 @@ test("matches that a plain request has started have true outcomes, also once the
   await cluster.kubectl("delete", "fleets", "--all");
 });
 
+test("the stop of each kind of game reaches every replica, and a failed one outlasts their restart", {
+  timeout: 900_000,
+}, async () => {
+  const image = /"image":"([^"]+)"/.exec(JSON.stringify(exampleFleet("example", 1)))?.[1] ?? "";
+  await cluster.apply(
+    ...GAME_KINDS.map((kind) => stoppingFleet(kind, { image, node: "node", wrapper: "/app/wrap.mjs" })),
+  );
+  const client = connect();
+  const failed: [Result, object][] = [];
+  const play = async (kind: string): Promise<void> => {
+    for (const [how, stop] of Object.entries(STOPS)) {
+      const match = await allocate(client, kind, `${how}-${kind}`);
+      await retry(async () => expect((await client.getMatch(match)).state).toBe("Running"));
+      await client.endMatch(match);
+      const expected = { outcome: "Completed", endedAtExact: true, ...stop };
+      expect(await client.waitForStop(match), match.matchId).toMatchObject(expected);
+      // The Service picks a replica for each connection, and the CLI asks the extensions.
+      for (const other of [connect(), connect(), connect()])
+        expect(await other.waitForStop(match)).toMatchObject(expected);
+      const command = `--kubeconfig ${cluster.sandbox.path("kubeconfig")} match wait ${match.matchId} -n default -o json`;
+      expect(JSON.parse((await startCommand(command).ended).out)).toMatchObject(expected);
+      if (stop.stopFailure) failed.push([match, expected]);
+    }
+  };
+  await Promise.all(GAME_KINDS.map(play));
+  const allocators = ["deployment/agones-allocator", `--namespace=${SYSTEM}`];
+  await cluster.kubectl("rollout", "restart", ...allocators);
+  await cluster.kubectl("rollout", "status", ...allocators);
+  await retry(async () => expect(await cluster.podsOf("allocator")).toHaveLength(2));
+  for (const [match, expected] of failed)
+    await retry(async () => expect(await connect().waitForStop(match), match.matchId).toMatchObject(expected));
+  await cluster.kubectl("delete", "fleets", "--all");
+});
+
 test.for([
   ["with", true, "Completed"],
   ["without", false, "Unhealthy"],
@@ -184,6 +219,7 @@ test.for([
   await stopBackend();
   expect(Object.fromEntries(ends)).toMatchObject({
     EXIT: { outcome: "Completed", endReason, endCause: "Completed" },
-    CRASH: { outcome: "Failed", endReason: "Unhealthy", endCause: "Crashed" },
+    CRASH: { outcome: "Failed", endReason: "Unhealthy", endCause: "Crashed", stopResult: "None" },
   });
+  expect(await client.waitForStop(ends.get("EXIT") as EndedMatch)).toMatchObject({ stopResult: "Clean" });
 });

@@ -32,7 +32,7 @@ from .model import (
     Seats,
     Selector,
 )
-from .results import Allocation, EndResult, Match, MatchList, MatchPage, Outcome
+from .results import Allocation, EndResult, Match, MatchList, MatchPage, Outcome, StopResult
 
 __all__ = [
     "Address",
@@ -68,5 +68,6 @@ __all__ = [
     "Seats",
     "Selector",
     "ServerEndedError",
+    "StopResult",
     "UnavailableError",
 ]

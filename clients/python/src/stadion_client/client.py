@@ -33,6 +33,7 @@ from ._match_page import ask_for_page
 from ._open_matches import Report
 from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan, to_seats
 from ._retry_budget import RetryBudget
+from ._stop_wait import wait_for_stop
 from .cancellation import Cancellation, run_blocking
 from .errors import AllocatorError, CancelledError, MatchNotFoundError, UnavailableError, check
 from .model import MatchFilter, MatchName, Request, Seats
@@ -179,6 +180,25 @@ class AllocatorClient:
     ) -> EndResult:
         body, _, _ = await self._ask("end", match, name, timeout, None)
         return cast(EndResult, body["result"])
+
+    def wait_for_stop(
+        self,
+        match: Named = None,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **name: Unpack[MatchName],
+    ) -> Match:
+        """Waits until a match has ended and its `stop_result` is no longer "Stopping". `timeout` is for each lookup.
+
+        Raises like `get_match()`, but a forgotten match that is named by a result gets "Unknown".
+        """
+        return run_blocking(self._stop(match, name, timeout, cancel or Cancellation()))
+
+    async def wait_for_stop_async(
+        self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]
+    ) -> Match:
+        return await self._stop(match, name, timeout, None)
 
     def list_matches(
         self, *, timeout: float | None = None, cancel: Cancellation | None = None, **where: Unpack[MatchFilter]
@@ -341,8 +361,7 @@ class AllocatorClient:
         cancel: Cancellation | None,
         seats: Body | None = None,
     ) -> tuple[Body, str, str]:
-        fields = vars(match) if isinstance(match, Server) else match or {}
-        check(isinstance(fields, Mapping), "the match must be a result or a dictionary, or be named by keywords")
+        fields = _fields_of(match)
         body = to_match_request(fields, name, self._namespace)
         is_exact, same_cluster = bool(body["matchUid"]), self._same_cluster or bool(body["world"] and body["region"])
         asks_all = not same_cluster and not is_exact
@@ -356,6 +375,12 @@ class AllocatorClient:
         own = trail.server if trail and not (question.is_exact or body["world"] or body["region"]) else None
         answer, source = await (join(question, seats, context, own) if seats else ask_for_match(question, context, own))
         return answer, body["namespace"], source.url
+
+    async def _stop(self, match: Named, name: MatchName, timeout: float | None, cancel: Cancellation | None) -> Match:
+        async def get(last: Match | None) -> Match:
+            return to_match(*(await self._ask("get", last or match, {} if last else name, timeout, cancel)))
+
+        return await wait_for_stop(get, to_match_request(_fields_of(match), name, self._namespace), cancel)
 
     async def _list(
         self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None
@@ -424,6 +449,12 @@ class AllocatorClient:
         timeout = self._timeout + extra if timeout is None else timeout
         _check_timeout(timeout)
         return Context(endpoints, same_cluster, self._match_budget, timeout, cancel)
+
+
+def _fields_of(match: Named) -> Mapping[str, Any]:
+    fields = vars(match) if isinstance(match, Server) else match or {}
+    check(isinstance(fields, Mapping), "the match must be a result or a dictionary, or be named by keywords")
+    return fields
 
 
 def _check_timeout(seconds: float) -> None:

@@ -12,6 +12,7 @@ from .model import Address, Counter, List
 
 EndResult = Literal["Ended", "AlreadyEnded", "NotFound"]
 Outcome = Literal["Completed", "Failed", "Disrupted", "Cancelled", "Unknown"]
+StopResult = Literal["Stopping", "Clean", "Failed", "Unknown", "None"]
 Confirm = Callable[[float | None, Cancellation | None], Coroutine[Any, Any, None]]
 
 
@@ -107,6 +108,14 @@ class Match(Server):
     """Like `end_reason`, but finer, such as "Crashed"."""
     match_id_labels: Sequence[str] = ()
     """The value of the label "match" for each ID that the server remembers."""
+    stop_result: StopResult | Literal[""] = ""
+    """How the game stopped after the match, and so whether it had time to save. Empty until there is an outcome."""
+    stop_failure: str = ""
+    """With the result "Failed": "Crashed" or "Killed"."""
+    stop_exit_code: int = 0
+    """The game's exit code, with "Failed", or with "Unknown" if it is that of a stop signal."""
+    ended_at_exact: bool = False
+    """If false, `ended_at` is only when the end was noticed."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -155,6 +164,8 @@ def to_allocation(body: Mapping[str, Any], endpoint: str, confirm: Confirm, **na
 
 def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
     lists = (body.get("lists") or {}).items()
+    # An older allocator gives no stop's result, and may give no outcome or cause either.
+    is_final = body.get("outcome") or (body["state"] == "Ended" and not body.get("endCause"))
     return Match(
         **_server(body, body, endpoint),
         state=body["state"],
@@ -173,4 +184,8 @@ def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
         outcome=body.get("outcome", ""),
         end_cause=body.get("endCause") or body.get("endReason", ""),
         match_id_labels=body.get("matchIdLabels", []),
+        stop_result=body.get("stopResult") or ("Unknown" if is_final else ""),
+        stop_failure=body.get("stopFailure", ""),
+        stop_exit_code=body.get("stopExitCode", 0),
+        ended_at_exact=body.get("endedAtExact", False),
     )

@@ -79,6 +79,10 @@ spec:
                 matchEndCause:
                   type: string
                   description: That match's endCause, from which its outcome follows.
+                matchEndedAt:
+                  type: string
+                  format: date-time
+                  description: When that match ended, if the write that ended it stored the time.
                 lastState:
                   type: string
                   description: Its state before it ended. Absent if it ended while no controller was watching.

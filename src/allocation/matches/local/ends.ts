@@ -15,12 +15,14 @@ import { hasEnded } from "#rules/endings/classify.ts";
 import { outcomeOf } from "#rules/endings/match-outcome.ts";
 import { type Check, decideCheck, isMatchUid } from "#rules/match/decide-check.ts";
 import { type EndedMatch, isFinal, type Query } from "#rules/match/decide-match.ts";
+import { decideStop } from "#rules/match/decide-stop.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
 import { endInRecord } from "#rules/match/end-cause.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { endedMessage } from "../messages.ts";
 import { type MatchCall, refusal, unavailable } from "../service.ts";
 import type { FreshReads } from "./fresh-reads.ts";
+import type { GameExits } from "./game-exits.ts";
 import type { MatchIndex } from "./match-index.ts";
 
 /** How long a call waits for the cache to reach a version that the API server has shown. */
@@ -32,9 +34,11 @@ export type ServerCache = Pick<Informer<GameServer>, "lister" | "isStale">;
 export class LocalEnds {
   readonly #index: MatchIndex;
   readonly #servers: ServerCache;
+  readonly #exits: GameExits;
   readonly #clock: Clock;
 
-  constructor(index: MatchIndex, servers: ServerCache, clock: Clock) {
+  constructor(index: MatchIndex, servers: ServerCache, exits: GameExits, clock: Clock) {
+    this.#exits = exits;
     this.#index = index;
     this.#servers = servers;
     this.#clock = clock;
@@ -58,23 +62,34 @@ export class LocalEnds {
     return response;
   }
 
-  /** The message for an end. It has an outcome only once that can no longer change. */
+  /** The message for an end. It has an outcome and a stop only once the outcome can no longer change. */
   message(ended: EndedMatch): Match {
-    const isSettled = ended.holdMs === 0 || (!this.#servers.isStale && isFinal(ended, this.#clock.now()));
-    return { ...endedMessage(ended), outcome: isSettled ? outcomeOf(ended.cause) : "" };
+    const now = this.#clock.now();
+    const isSettled = ended.holdMs === 0 || (!this.#servers.isStale && isFinal(ended, now));
+    if (!isSettled) return endedMessage(ended);
+    const { names, cause, stop } = ended;
+    // An end that the cache shows, but the index has forgotten, is long past.
+    const cached = this.#servers.lister.get(`${names.namespace}/${names.gameServerName}`);
+    const seenAt = ended.seenAt ?? (cached && hasEnded(cached) ? -Infinity : now);
+    const [outcome, exit] = [outcomeOf(cause), this.#exits.of(serverUidOf(names.matchUids[0] ?? ""))];
+    return { ...endedMessage(ended), outcome, ...decideStop({ outcome, stop, exit, elapsedMs: now - seenAt }) };
   }
 
-  /** Adds what its server's record says to an end whose outcome is unknown. */
+  /** Adds what its server's record says to an end whose outcome is unknown, or whose exit may have been missed. */
   async explained(ended: EndedMatch, request: MatchRequest, reads: FreshReads, call: MatchCall): Promise<EndedMatch> {
-    if (this.message(ended).outcome !== "Unknown") return ended;
+    const { outcome, stopResult, stopExitCode } = this.message(ended);
+    const lacksExit = stopResult === "Unknown" && !stopExitCode && !this.#exits.isComplete;
+    if (outcome !== "Unknown" && !lacksExit) return ended;
     const query = { ...request, gameServerName: ended.names.gameServerName };
     try {
       const recorded = await this.#recorded(query, reads, call);
       if (!recorded) return ended;
-      return { ...ended, cause: recorded.cause, ...(ended.reason === "Unknown" && { reason: recorded.reason }) };
+      const completed = { ...ended, stop: recorded.stop, endedAt: ended.endedAt ?? recorded.endedAt };
+      if (outcome !== "Unknown") return completed;
+      return { ...completed, cause: recorded.cause, ...(ended.reason === "Unknown" && { reason: recorded.reason }) };
     } catch {
       // The end is certain, but a later call may find its outcome.
-      return { ...ended, holdMs: Infinity };
+      return outcome === "Unknown" ? { ...ended, holdMs: Infinity } : ended;
     }
   }
 

@@ -17,6 +17,7 @@ import {
   type RunningMatch,
   revised,
 } from "#rules/match/decide-match.ts";
+import { stopWithoutServer } from "#rules/match/decide-stop.ts";
 import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -95,9 +96,11 @@ export class MatchIndex implements InformerHandler<GameServer> {
   }
 
   delete(server: GameServer): void {
-    // The controller may have corrected the end in a version that was missed.
-    for (const ended of this.#lastEndsOn(server))
-      Object.assign(ended, ended.holdMs && this.#isCatchingUp() ? UNEXPLAINED : { holdMs: 0 });
+    for (const ended of this.#lastEndsOn(server)) {
+      const stop = stopWithoutServer(ended.stop, this.#clock.now() - (ended.seenAt ?? 0));
+      // The controller may have corrected the end in a version that was missed.
+      Object.assign(ended, ended.holdMs && this.#isCatchingUp() ? UNEXPLAINED : { holdMs: 0 }, { stop });
+    }
     this.#change(objectKey(server), undefined);
   }
 
@@ -117,7 +120,7 @@ export class MatchIndex implements InformerHandler<GameServer> {
     const key = keyOf(query);
     // A direct update can start a match that has the start time of the one before, so the plain end is the later.
     return [...(this.#plainEnds.peek(key) ?? []), ...(this.#ended.peek(key) ?? [])].filter(
-      ({ names, endedAt = 0 }) => endedAt > since && isNamedBy(names, query),
+      ({ names, seenAt = 0 }) => seenAt > since && isNamedBy(names, query),
     );
   }
 

@@ -39,6 +39,7 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
+import { withEndTime } from "#rules/match/end-cause.ts";
 import { isWhollyReplaced, type MarkChange, markOf, mayHavePlayers, nonceOf } from "#rules/match/marks.ts";
 import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
@@ -199,7 +200,8 @@ export class LocalMatches implements Handlers {
           "SERVER_SHARED",
           `${describeMatch(request)} was not ended, because game server ${names.gameServerName} may host other matches`,
         );
-      return transition(server, { type: "EndByCaller", caller: call.callerName, now: this.#clock.now() });
+      const now = this.#clock.now();
+      return withEndTime(server, transition(server, { type: "EndByCaller", caller: call.callerName, now }), now);
     });
     const { running, ended } = currentOf(found, request);
     const last = running.length > 0 ? undefined : bestOf(ended.map(endedMessage));

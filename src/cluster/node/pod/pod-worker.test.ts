@@ -174,7 +174,7 @@ describe("a pod's deletion", () => {
     expect(node.cluster.writes.at(-1)).toBe("delete pods ns/a");
   });
 
-  test("writes no status, only the final delete, when just a handler outlives the game", async () => {
+  test("writes only the final status and the delete, when just a handler outlives the game", async () => {
     const handler: ContainerRuntime = {
       start: (request) => node.containers.start(request),
       recover: async () => ({ kind: "resumes" }),
@@ -185,7 +185,7 @@ describe("a pod's deletion", () => {
     await node.cluster.delete(PODS, "ns", "a");
     await node.settle();
     expect(node.pod()).toBeUndefined();
-    expect(node.cluster.writes).toEqual(["delete pods ns/a", "delete pods ns/a"]);
+    expect(node.cluster.writes).toEqual(["delete pods ns/a", "updateStatus pods ns/a", "delete pods ns/a"]);
   });
 
   test("kills containers that are still running after the grace period", async () => {

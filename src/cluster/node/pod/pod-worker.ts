@@ -6,7 +6,6 @@
  *
  * Level-triggered: every poke decides from the full current state, so the type and number of events do not matter.
  */
-import { failedStop } from "#api/core/container-exit.ts";
 import { DEFAULT_GRACE_SECONDS, type Pod, type PodStatus } from "#api/core/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -210,9 +209,8 @@ export class PodWorker {
   #finish(): void {
     this.#stopped.resolve();
     if (this.#mode === "delete") {
-      // The final status costs a write, so only a failure gets one. The deletion follows once it is stored.
-      const views = [...this.views.values()];
-      if (views.some(({ state }) => state.kind === "ended" && failedStop(state.end)))
+      // Only the final status shows how the game stopped. The deletion follows once it is stored.
+      if (this.views.values().some(({ state }) => state.kind === "ended"))
         this.#publisher.publish(() => this.#status(), false);
       this.#publisher.finish();
     }

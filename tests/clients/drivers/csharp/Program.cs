@@ -65,6 +65,8 @@ async Task<object?> Run(JsonNode command, int id, int of)
             return null;
         case "getMatch":
             return results[id] = await clients[of].Client.GetMatchAsync(Match(), timeout, cancellation);
+        case "waitForStop":
+            return await clients[of].Client.WaitForStopAsync(Match(), timeout, cancellation);
         case "endMatch":
             return await clients[of].Client.EndMatchAsync(Match(), timeout, cancellation);
         case "joinMatch":

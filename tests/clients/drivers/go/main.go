@@ -73,7 +73,7 @@ func run(ctx context.Context, c command, object any) (any, error) {
 		return nil, object.(*allocator.Allocation).Confirm(ctx)
 	case "endedMatches":
 		return nil, follow(ctx, c, object.(*allocator.Client))
-	case "confirmMatch", "getMatch", "endMatch", "joinMatch", "listMatches", "listMatchesPage":
+	case "confirmMatch", "getMatch", "waitForStop", "endMatch", "joinMatch", "listMatches", "listMatchesPage":
 		return ask(ctx, c, object.(*allocator.Client))
 	}
 	given, request := c.Request, c.Request.Request
@@ -197,6 +197,9 @@ func ask(ctx context.Context, c command, client *allocator.Client) (any, error) 
 	case "getMatch":
 		match, err := client.GetMatch(ctx, name)
 		objects.Store(c.ID, match)
+		return describe(match), err
+	case "waitForStop":
+		match, err := client.WaitForStop(ctx, name)
 		return describe(match), err
 	case "joinMatch":
 		r.Seats.Hold = r.Seats.HoldSeconds * time.Second
