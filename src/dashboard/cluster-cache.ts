@@ -13,27 +13,29 @@ import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
-import { type KubeObject, objectKey } from "#api/meta/object.ts";
+import type { KubeObject } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import {
   GAMESERVERALLOCATIONPOLICIES,
   type GameServerAllocationPolicy,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
+import { type Checks, type Cluster, followChecks } from "#diagnosis/checks.ts";
+import { ObservedEnds } from "#diagnosis/ends/observed-ends.ts";
+import type { ObservedServer } from "#diagnosis/ends/observed-servers.ts";
+import type { Unchecked } from "#diagnosis/problems/problem.ts";
+import { whyUnreadable } from "#diagnosis/source.ts";
 import { trimNode } from "#kube/caches/cache-transforms.ts";
-import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Reader } from "#kube/client.ts";
 import { type EligibilityOf, observedEligibility } from "#operations/eligibility.ts";
-import { disruptionTarget } from "#rules/endings/classify.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { silentLogger } from "#runtime/logger.ts";
-import { EndedMatches } from "./ended-matches.ts";
 import { History, SAMPLE_MS } from "./history.ts";
-import { Lifecycles } from "./lifecycles.ts";
+import type { Transition } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
 import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
+import { addTransition } from "./timelines.ts";
 
 export const MAX_NAMESPACE_CACHES = 16;
 const PROBE_MS = 10_000;
@@ -49,8 +51,8 @@ export class ClusterCache {
   readonly demands: Source<AllocationDemand>;
   readonly policies: Source<GameServerAllocationPolicy>;
   readonly healthReports: Source<ClusterHealthReport>;
-  readonly lifecycles: Lifecycles;
-  readonly endedMatches: EndedMatches = new EndedMatches();
+  readonly ends: ObservedEnds;
+  readonly timelines: WeakMap<ObservedServer, Transition[]> = new WeakMap();
   readonly history: History = new History();
   /** Resolves when there is something to show, which may be an error. */
   readonly settled: Promise<void>;
@@ -59,9 +61,11 @@ export class ClusterCache {
   readonly #warnings: Source<Event>;
   readonly #stop = new AbortController();
   readonly #clock: Clock;
+  readonly #checks: ReturnType<typeof followChecks>;
   #silence: Error | undefined;
 
-  constructor(client: Reader, clock: Clock, namespace?: string) {
+  constructor(cluster: Cluster, clock: Clock, namespace?: string) {
+    const { client } = cluster;
     const scope = { namespace, clock };
     this.#clock = clock;
     this.servers = new Source(client, GAMESERVERS, scope);
@@ -85,20 +89,28 @@ export class ClusterCache {
     this.servers.informer.addIndex("fleet", (server) => [fleetKey(server)]);
     this.servers.informer.addIndex("node", ({ status }) => [status?.nodeName ?? ""]);
     this.servers.informer.addIndex("draining", (server) => (drainOf(server) ? [""] : []));
-    this.records.informer.addIndex("uid", ({ spec }) => [spec.gameServerUID]);
     this.sets.informer.addIndex("fleet", (set) => [fleetKey(set)]);
     this.autoscalers.informer.addIndex("fleet", ({ metadata, spec }) => [`${metadata.namespace}/${spec.fleetName}`]);
-    this.#warnings.informer.addIndex("uid", ({ involvedObject }) => [involvedObject.uid ?? ""]);
     const informers = {
       gameServers: this.servers.informer,
       gameServerSets: this.sets.informer,
       fleets: this.fleets.informer,
       pods: this.#pods.informer,
       nodes: this.nodes.informer,
+      records: this.records.informer,
+      warnings: this.#warnings.informer,
     };
-    const tracker = new EndingTracker({ informers, clock, log: silentLogger, isBystander: true });
-    this.lifecycles = new Lifecycles(tracker);
-    this.#record(tracker);
+    this.ends = new ObservedEnds(informers, clock, this.#stop.signal);
+    void this.ends.matches.run(cluster.transport, clock, this.#stop.signal);
+    const onServer = (server: GameServer, old?: GameServer): void => {
+      const { synced } = this.servers.informer;
+      const observed = this.ends.servers.get(server.metadata.uid);
+      if (observed) addTransition(this.timelines.getOrInsert(observed, []), server, synced ? clock.now() : undefined);
+      if (synced) this.history.observe(server, old);
+    };
+    this.servers.informer.addHandler({ add: onServer, update: onServer });
+    this.#checks = followChecks(cluster, clock);
+    void this.nodes.settled.then(() => this.checks);
     this.settled = this.#start();
     void this.servers.informer.ready().then(() => this.#probe(client, namespace));
   }
@@ -122,6 +134,17 @@ export class ClusterCache {
   /** The resources that the user may not list or watch. */
   get forbidden(): string[] {
     return this.#sources.filter(({ error }) => isForbidden(error)).map(({ plural }) => plural);
+  }
+
+  /** The kinds that a diagnosis lacks. Pods and events only add detail. */
+  get unchecked(): Unchecked[] {
+    return this.#sources
+      .filter((source) => !source.informer.synced && source !== this.#warnings && source !== this.#pods)
+      .map(({ plural, error }) => ({ what: plural, why: error ? whyUnreadable(error) : "still loading" }));
+  }
+
+  get checks(): Checks {
+    return this.#checks(() => ({ nodes: this.nodes.in(""), fleets: this.fleets.in(""), servers: this.servers.in("") }));
   }
 
   /** The error that keeps the servers or fleets out of date, unless it is a missing permission or resource. */
@@ -192,37 +215,12 @@ export class ClusterCache {
       await this.#clock.sleep(SAMPLE_MS, signal).catch(() => {});
     }
   }
-
-  #record(tracker: EndingTracker): void {
-    const { lifecycles, history, servers } = this;
-    const onPod = (pod: Pod): void => lifecycles.observePod(pod);
-    const onWarning = (event: Event): void => lifecycles.observeWarning(event);
-    const onServer = (server: GameServer, old?: GameServer): void => {
-      const { synced } = servers.informer;
-      lifecycles.observe(server, synced ? this.#clock.now() : undefined);
-      if (synced) history.observe(server, old);
-      if (old) return;
-      // The watches are independent, so a Pod or an event can arrive before its server.
-      const pod = this.#pods.lister.get(objectKey(server));
-      if (pod) onPod(pod);
-      this.#warnings.lister.byIndex("uid", refOf(server).uid).forEach(onWarning);
-    };
-    servers.informer.addHandler({ add: onServer, update: onServer });
-    servers.informer.addHandler({
-      update: (server, old) => this.endedMatches.observe(old, server, this.#clock.now()),
-      delete: (server) => this.endedMatches.observe(server, undefined, this.#clock.now()),
-    });
-    this.#pods.informer.addHandler({ add: onPod, update: onPod });
-    void tracker.run(this.#stop.signal);
-    servers.informer.addHandler({ delete: (server) => lifecycles.remove(server, this.#clock.now()) });
-    this.#warnings.informer.addHandler({ add: onWarning, update: onWarning });
-  }
 }
 
 function trimPod(pod: Pod): Pod {
   const { resourceVersion, ownerReferences, deletionTimestamp } = pod.metadata;
   const conditions = pod.status?.conditions?.filter(
-    (each) => each.type === "PodScheduled" || each === disruptionTarget(pod),
+    (each) => each.type === "PodScheduled" || each.type === "DisruptionTarget",
   );
   return {
     ...pod,
@@ -243,8 +241,8 @@ export class ClusterCaches {
   });
   #restricted = false;
 
-  constructor(client: Reader, clock: Clock) {
-    this.#open = (namespace) => new ClusterCache(client, clock, namespace);
+  constructor(cluster: Cluster, clock: Clock) {
+    this.#open = (namespace) => new ClusterCache(cluster, clock, namespace);
     this.#clusterWide = this.#open();
   }
 

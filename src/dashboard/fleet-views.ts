@@ -9,19 +9,21 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
+import type { Diagnosis } from "#diagnosis/diagnose.ts";
+import { conditionWith } from "#diagnosis/problems/find-problems.ts";
+import { describeUnchecked, fleetKeyOf } from "#diagnosis/problems/problem.ts";
 import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
-import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
+import { causeTitleOf } from "#rules/allocation/allocation-status.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { allocationStatusOf, answerOf } from "./allocation-status.ts";
+import { answerOf, diagnosisOf, problemPage } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { clusterRows } from "./clusters.ts";
 import { leavingNodes, nodeNotices } from "./departures.ts";
-import { type EndedServer, endedFleetKey, endedServers, failedMatches, groupEndings } from "./endings.ts";
-import { conditionWith, findProblems, RECENT_FAILURE_MS, ROLLOUT_TITLES, worstProblems } from "./problems.ts";
+import { type EndedServer, failedMatches, groupEndings } from "./endings.ts";
 import {
   type AutoscalerSummary,
   type Counts,
@@ -32,7 +34,6 @@ import {
   PAGE_SIZE,
   type Page,
   PHASES,
-  type Problem,
   type ServerRow,
   total,
   type Usage,
@@ -51,12 +52,9 @@ const MAX_CELLS = 1500;
 const MAX_FAILED_MATCHES = 3;
 
 /** What is wrong in a namespace, or in all. The maps are by `fleetKey`. */
-interface Health {
+interface Health extends Diagnosis {
   readonly now: number;
-  readonly status: AllocationStatus;
-  readonly causes: ReadonlyMap<string, CauseReason | undefined>;
   readonly eligibilityOf: EligibilityOf;
-  readonly problems: ReadonlyMap<string, readonly Problem[]>;
   /** Newest first. */
   readonly failed: readonly EndedServer[];
   readonly failedByFleet: ReadonlyMap<string, readonly EndedServer[]>;
@@ -64,19 +62,10 @@ interface Health {
 
 function healthOf(context: ViewContext): Health {
   const { cache, query, now } = context;
-  const { namespace } = query;
-  const status = allocationStatusOf(context);
-  const ended = endedServers(cache, namespace);
-  const failed = failedMatches(ended, now);
-  return {
-    now,
-    status,
-    causes: new Map(status.fleets.map((row) => [`${row.namespace}/${row.name}`, row.cause])),
-    eligibilityOf: cache.eligibility(),
-    problems: findProblems(cache, namespace, ended, status, now),
-    failed,
-    failedByFleet: Map.groupBy(failed, endedFleetKey),
-  };
+  const ends = cache.ends.serverEnds(query.namespace);
+  const [diagnosis, failed] = [diagnosisOf(context, ends), failedMatches(ends, now)];
+  const { eligibilityOf } = diagnosis.snapshot;
+  return { ...diagnosis, now, eligibilityOf, failed, failedByFleet: Map.groupBy(failed, fleetKeyOf) };
 }
 
 /** `total` counts servers, not groups. */
@@ -85,22 +74,12 @@ function latestFailures(failed: readonly EndedServer[] = []): Page<ServerRow> {
   return { ...page, total: failed.length, items: page.items.map(groupRow) };
 }
 
-/** 3 for a fleet that refuses requests, 2 for an error, 1 for a warning or a match that has just failed, and otherwise 0. */
-function urgencyOf(fleet: Fleet, { causes, problems, failedByFleet, now }: Health): number {
-  const key = objectKey(fleet);
-  if (causes.get(key)) return 3;
-  const own = problems.get(key) ?? [];
-  if (own.some(({ severity }) => severity === "error")) return 2;
-  const lastFailure = failedByFleet.get(key)?.[0]?.ending.time ?? 0;
-  return Number(own.length > 0 || now - lastFailure < RECENT_FAILURE_MS);
-}
-
 /** Fleets with problems come first. */
 function fleetRows({ cache, query: { namespace, search, page } }: ViewContext, health: Health): Page<FleetRow> {
   const matching = cache.fleets
     .in(namespace)
     .filter(({ metadata, spec }) => matchesSearch(search, metadata, [imageOf(spec.template.spec)]))
-    .sort((a, b) => urgencyOf(b, health) - urgencyOf(a, health) || byName(a, b));
+    .sort((a, b) => health.urgencyOf(objectKey(b)) - health.urgencyOf(objectKey(a)) || byName(a, b));
   const fleets = paginate(matching, page);
   return { ...fleets, items: fleets.items.map((fleet) => fleetRow(cache, fleet, health)) };
 }
@@ -113,10 +92,11 @@ export function overviewView(context: ViewContext): View {
   const health = healthOf(context);
   return {
     type: "overview",
-    answer: answerOf(health.status),
+    answer: answerOf(health.allocations),
     counts: countPhases(cache.servers.in(namespace), health.eligibilityOf),
     failedMatches: latestFailures(health.failed),
-    problems: worstProblems([...health.problems.values()].flat()),
+    problems: problemPage(health.problems),
+    unchecked: describeUnchecked(health.unchecked),
     leavingNodes: leavingNodes(cache, namespace),
     clusters: clusterRows(context),
     fleets: fleetRows(context, health),
@@ -140,7 +120,7 @@ export function fleetView(context: ViewContext): View {
   const fleet = cache.fleets.lister.get(key);
   if (!fleet) return { type: "missing", message: `There is no fleet ${name} in namespace ${namespace}.` };
   const health = healthOf(context);
-  const { state, summary } = allocationStatusOf(context, fleet);
+  const { state, summary } = diagnosisOf(context, [], fleet).allocations;
   const autoscaler = autoscalerOf(cache, fleet, health.now);
   const events = eventRows([fleet, autoscaler].flatMap((object) => (object ? eventsOf(refOf(object).uid) : [])));
   const usage = (kind: Usage["kind"], field: "counters" | "lists"): Usage[] =>
@@ -151,18 +131,21 @@ export function fleetView(context: ViewContext): View {
       capacity: String(capacity),
     }));
   const rollout = summarizeRollout(fleet, cache.sets.lister.byIndex("fleet", objectKey(fleet)));
-  // The page states these itself.
-  const rolloutTitles: readonly string[] = rollout ? Object.values(ROLLOUT_TITLES) : [];
+  // The page states the rollout's phase itself.
+  const problems = health.problems.filter(
+    (each) => fleetKeyOf(each) === key && !(rollout && each.reason.startsWith("Rollout")),
+  );
   const history = rollout && historyOf(fleet);
   const revisions = revisionsOf(fleet, history?.lister.list() ?? []);
   return {
     type: "fleet",
     fleet: fleetRow(cache, fleet, health),
-    answer: answerOf({ ...health.status, state, summary }, key),
+    answer: answerOf({ ...health.allocations, state, summary }, key),
     scheduling: fleet.spec.scheduling ?? "Packed",
     strategy: fleet.spec.strategy?.type ?? "RollingUpdate",
     failedMatches: latestFailures(health.failedByFleet.get(key)),
-    problems: worstProblems(health.problems.get(key)?.filter(({ title }) => !rolloutTitles.includes(title)) ?? []),
+    problems: problemPage(problems),
+    unchecked: describeUnchecked(health.unchecked),
     history: cache.history.series((each) => each === key),
     versions: versionsOf(cache, fleet, revisions, health.eligibilityOf).slice(0, PAGE_SIZE),
     rollout,
@@ -197,25 +180,26 @@ function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
       ? { image: imageOf(fleet.spec.template.spec), revision }
       : { image: stable ? imageOf(stable.spec.template.spec) : "", revision: fallback }),
     ...(stable && servingRevision(fleet, [stable]) !== undefined && { role: "serving" }),
-    cause: health.causes.get(objectKey(fleet)),
+    cause: causeTitleOf(health.allocations, refOf(fleet)),
     autoscaler: autoscalerOf(cache, fleet, health.now)?.spec.policy.type,
     failedMatches: health.failedByFleet.get(objectKey(fleet))?.length ?? 0,
-    status: fleetStatus(cache, fleet, counts, urgencyOf(fleet, health)),
+    status: fleetStatus(cache, fleet, counts, health),
   };
 }
 
-function fleetStatus(cache: ClusterCache, fleet: Fleet, counts: Counts, urgency: number): FleetRow["status"] {
+function fleetStatus(cache: ClusterCache, fleet: Fleet, counts: Counts, health: Health): FleetRow["status"] {
   if (fleet.metadata.deletionTimestamp || isBeingDrained(fleet)) return "Deleting";
   const phase = fleet.status?.rollout?.phase;
   if (phase === "Aborted" || phase === "Blocked") return phase;
-  if (urgency > 0) return "Warning";
+  if (health.urgencyOf(objectKey(fleet)) > 0) return "Warning";
   if (phase === "Paused") return phase;
   // Agones reports no phase.
   const isRolling = phase !== "Complete" && versionsOf(cache, fleet).some(({ current }) => !current);
   if (isRolling) return "Progressing";
   const active = counts.Ready + counts.Allocated + counts.Reserved;
   if (active !== (fleet.spec.replicas ?? 0)) return "Scaling";
-  return active === 0 ? "Scaled to zero" : "Healthy";
+  if (active === 0) return "Scaled to zero";
+  return health.unchecked.length > 0 ? "Partly checked" : "Healthy";
 }
 
 /** The current version, then older ones that still have servers. */

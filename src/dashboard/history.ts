@@ -3,9 +3,9 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { EligibilityOf } from "#operations/eligibility.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
-import { lastAllocated } from "./lifecycles.ts";
 import { type Counts, PHASES, type Sample } from "./protocol.ts";
 import { countPhases } from "./summaries.ts";
+import { lastAllocated } from "./timelines.ts";
 
 export const SAMPLE_MS = 3000;
 export const VISIBLE_SAMPLES = 300;

@@ -13,12 +13,15 @@ export interface MatchRow {
   readonly otherIds: number;
   readonly world?: string;
   readonly run?: number;
-  /** `Loading`, `Running` or `Replaced`, or the reason for its end. */
+  /** `Loading`, `Running` or `Replaced`, or its outcome. */
   readonly state: string;
   readonly phase: Phase;
   readonly detail?: string;
   readonly startedAt?: number;
   readonly endedAt?: number;
+  /** False if `endedAt` is only when the end was noticed. */
+  readonly endedAtExact?: boolean;
+  readonly stopResult?: string;
   /** False once it has ended, and on a server that hosts several matches. */
   readonly canEnd: boolean;
 }
@@ -27,6 +30,8 @@ export interface MatchesView {
   readonly type: "matches";
   readonly matches: Page<MatchRow>;
   readonly running: number;
+  /** Set while the outcomes do not come from the match service. */
+  readonly unchecked: string;
 }
 
 export interface MatchView {

@@ -1,14 +1,12 @@
 /** The list of running and recently ended matches. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { GameServerRecord } from "#api/endings/record.ts";
+import { type KnownMatch, knownMatch } from "#diagnosis/ends/observed-matches.ts";
+import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { type KnownMatch, knownMatch } from "./ended-matches.ts";
-import { describeEnding, endedServer } from "./endings.ts";
-import { namesInLabels } from "./match-names.ts";
 import type { MatchesView, MatchRow } from "./match-protocol.ts";
 import type { Ref, View } from "./protocol.ts";
 import { paginate, shorten, timeOf } from "./summaries.ts";
@@ -27,7 +25,14 @@ export function matchesView({ cache, query }: ViewContext): MatchesView {
     (!fleet || match.fleet === fleet) &&
     (search.length === 0 ||
       match.matchLabels.includes(label) ||
-      matchesSearch(search, row.server, [match.matchId, match.world, match.fleet, row.state, ...match.matchLabels]));
+      matchesSearch(search, row.server, [
+        match.matchId,
+        match.world,
+        match.fleet,
+        row.state,
+        row.detail,
+        ...match.matchLabels,
+      ]));
   const rowsOf = (entries: readonly Entry[], time: "startedAt" | "endedAt"): MatchRow[] =>
     entries
       .filter(isWanted)
@@ -38,7 +43,13 @@ export function matchesView({ cache, query }: ViewContext): MatchesView {
   const ended = rowsOf(phase === "Running" ? [] : endedEntries(cache, namespace), "endedAt").filter(
     (row) => phase !== "Failed" || row.phase === "Failed",
   );
-  return { type: "matches", matches: paginate([...running, ...ended], page), running: running.length };
+  const { unchecked } = cache.ends.matches;
+  return {
+    type: "matches",
+    unchecked: describeUnchecked(unchecked ? [unchecked] : []),
+    matches: paginate([...running, ...ended], page),
+    running: running.length,
+  };
 }
 
 export function matchView({ cache, query }: ViewContext): View {
@@ -57,7 +68,9 @@ export function findMatchRow(cache: ClusterCache, { namespace, name, uid }: Ref)
 
 /** A record has only a label, which may be a digest of the ID. Returns the label if the ID is not known. */
 export const matchIdOfLabel = (cache: ClusterCache, label: string): string =>
-  shorten(cache.endedMatches.all.find(({ matchId }) => matchLabelOf(matchId) === label)?.matchId ?? label);
+  shorten(
+    cache.ends.matches.all.find(([, { match }]) => matchLabelOf(match.matchId) === label)?.[1].match.matchId ?? label,
+  );
 
 export const runningMatchRow = (server: GameServer): MatchRow | undefined =>
   isInMatch(server) ? runningEntry(server).row : undefined;
@@ -76,47 +89,21 @@ const runningEntry = (server: GameServer): Entry =>
     return entryOf(match, { state, phase: state === "Loading" ? "Starting" : "Allocated" });
   });
 
-function endedEntries(cache: ClusterCache, namespace: string): Entry[] {
-  const seen = cache.endedMatches.all.filter((match) => !namespace || match.namespace === namespace);
-  const recorded = cache.records
-    .in(namespace)
-    .filter(({ spec }) => spec.inMatch)
-    .map(recordedMatch);
-  const distinct = new Map(
-    [...recorded, ...seen].map((match) => [`${serverUidOf(match.matchUid)}/${match.startedAt}`, match]),
+const endedEntries = (cache: ClusterCache, namespace: string): Entry[] =>
+  cache.ends.endedMatches(namespace).map(({ match, end, summary, hasFailed }) =>
+    entryOf(match, {
+      state: shorten(end.outcome ?? "Ended"),
+      phase: hasFailed ? "Failed" : "Stopping",
+      detail: shorten(summary),
+      endedAt: timeOf(end.endedAt) ?? 0,
+      endedAtExact: end.endedAtExact,
+      stopResult: end.stopResult,
+      canEnd: false,
+    }),
   );
-  return [...distinct.values()].map((match) => {
-    const { ending } = endedServer(cache, serverUidOf(match.matchUid)) ?? {};
-    // A server's ending says more, but only about its last match.
-    const own = ending?.inMatch && ending.matchStart === match.startedAt ? ending : undefined;
-    const { reason = "Unknown", failed } = own ?? match.end ?? {};
-    const caller = match.end?.endedBy;
-    const detail = own?.failed
-      ? describeEnding({ ...own, lastLine: undefined })
-      : caller && `Ended by ${shorten(caller)}`;
-    return entryOf(match, { state: reason, phase: failed ? "Failed" : "Stopping", detail });
-  });
-}
 
-function recordedMatch({ metadata: { namespace = "" }, spec }: GameServerRecord): KnownMatch {
-  const { matchId = "", world } = namesInLabels(spec.labels ?? {});
-  return {
-    namespace,
-    gameServerName: spec.gameServerName,
-    fleet: spec.fleetName ?? "",
-    matchUid: spec.gameServerUID,
-    matchId,
-    matchLabels: [matchId],
-    world,
-    run: spec.run,
-    sharesOutput: !spec.onlyMatch,
-    startedAt: timeOf(spec.matchStartedAt),
-    end: { time: timeOf(spec.endedAt) ?? 0, reason: spec.reason, failed: true },
-  };
-}
-
-function entryOf(match: KnownMatch, outcome: Pick<MatchRow, "state" | "phase" | "detail">): Entry {
-  const { namespace, gameServerName: name, matchUid: uid, fleet, world, run, startedAt, end } = match;
+function entryOf(match: KnownMatch, outcome: Pick<MatchRow, "state" | "phase"> & Partial<MatchRow>): Entry {
+  const { namespace, gameServerName: name, matchUid: uid, fleet, world, run, startedAt } = match;
   const row = {
     uid,
     server: { namespace, name, uid: serverUidOf(uid) },
@@ -126,8 +113,7 @@ function entryOf(match: KnownMatch, outcome: Pick<MatchRow, "state" | "phase" | 
     world: world && shorten(world),
     run,
     startedAt,
-    endedAt: end?.time,
-    canEnd: !end && !match.sharesOutput,
+    canEnd: !match.sharesOutput,
     ...outcome,
   };
   return { match, row };

@@ -1,4 +1,5 @@
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { Cluster } from "#diagnosis/checks.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -22,6 +23,8 @@ export interface DashboardOptions {
   readonly curl: (json: string) => Promise<string>;
   /** The cluster runs this machine's programs, so a rollback can check that they are unchanged. It also keeps ended servers' logs. */
   readonly isLocal?: boolean;
+  /** Of a local cluster. */
+  readonly agent?: Cluster["agent"];
   /** Of a local cluster, which keeps the snapshots of copied builds there. */
   readonly dataDir?: string;
   /** The matches that a local cluster remembers, newest first. */
@@ -34,6 +37,4 @@ export interface DashboardOptions {
 /** What request handlers work with. */
 export interface Backend extends DashboardOptions {
   readonly caches: ClusterCaches;
-  /** Why a local cluster's store could not write a moment ago. */
-  readonly storeFailure: () => string | undefined;
 }

@@ -1,10 +1,11 @@
 /** The messages between the dashboard's server and its page. Every list is bounded. Times are epoch milliseconds. */
 
-import type { AllocationStatus, Cause, CauseReason, FleetRequests } from "#rules/allocation/allocation-status.ts";
+import type { Problem } from "#diagnosis/problems/problem.ts";
+import type { AllocationStatus, Cause, FleetRequests } from "#rules/allocation/allocation-status.ts";
 import { type Page, PHASES, type Phase, type Ref } from "./list-protocol.ts";
 import type { MatchesView, MatchRow, MatchView } from "./match-protocol.ts";
 
-export { type Page, PHASES, type Phase, type Ref };
+export { type Page, PHASES, type Phase, type Problem, type Ref };
 
 export type Counts = Record<Phase, number>;
 
@@ -14,18 +15,8 @@ export const AVOIDED_FILTER = "Avoided";
 export const FAILED_MATCH_FILTER = "FailedMatch";
 
 export const PAGE_SIZE = 50;
-export const MAX_ENDED = 500;
 export const MAX_DIFF_LINES = 400;
 export const MAX_LOG_LINES = 1000;
-
-export interface Problem extends Ref {
-  readonly kind: "Fleet" | "GameServer" | "FleetAutoscaler";
-  readonly severity: "error" | "warning";
-  readonly title: string;
-  readonly cause: string;
-  /** How many other servers of the fleet have the same problem. */
-  readonly similar?: number;
-}
 
 export interface Sample {
   readonly time: number;
@@ -49,19 +40,24 @@ export interface FleetRow extends Ref {
   readonly status:
     | Exclude<RolloutSummary["phase"], "Complete">
     | "Healthy"
+    | "Partly checked"
     | "Warning"
     | "Scaling"
     | "Scaled to zero"
     | "Deleting";
   /** Why it has no server for a request. */
-  readonly cause?: CauseReason;
+  readonly cause?: string;
 }
 
 export interface Ending {
   /** 0 if it is unknown. */
   readonly time: number;
+  /** False if `time` is only when the end was noticed. */
+  readonly isExact: boolean;
+  /** The server failed, or its game failed to stop. */
   readonly failed: boolean;
   readonly inMatch: boolean;
+  readonly isFailedMatch: boolean;
   readonly matchStart?: number;
   /** From the fixed list, such as `Crashed`, or `Unhealthy` if the cause is unknown. */
   readonly reason: string;
@@ -260,7 +256,7 @@ export interface AutoscalerSummary {
   readonly lastChange?: string;
 }
 
-export type RequestRow = FleetRequests & { readonly uid: string };
+export type RequestRow = FleetRequests & { readonly uid: string; readonly title?: string };
 
 export interface Answer extends Pick<AllocationStatus, "state" | "summary"> {
   readonly causes: Page<Omit<Cause, "fleets"> & { readonly affectsFleets: boolean }>;
@@ -274,6 +270,8 @@ export interface OverviewView {
   readonly counts: Counts;
   readonly failedMatches: Page<ServerRow>;
   readonly problems: Page<Problem>;
+  /** Says which checks could not run. Empty if all ran. */
+  readonly unchecked: string;
   readonly leavingNodes: Page<LeavingNode>;
   readonly clusters: Page<ClusterRow>;
   readonly fleets: Page<FleetRow>;
@@ -293,6 +291,7 @@ export interface FleetView {
   readonly strategy: string;
   readonly failedMatches: Page<ServerRow>;
   readonly problems: Page<Problem>;
+  readonly unchecked: string;
   readonly history: readonly Sample[];
   readonly versions: readonly Version[];
   readonly rolloutNote?: string;

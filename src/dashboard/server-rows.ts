@@ -60,10 +60,10 @@ function roleOf(set: GameServerSet, fleet: Fleet): ServerRow["role"] {
 export const groupRow = (group: EndingGroup): ServerRow => ({ ...endedRow(group[0]), similar: group.length - 1 });
 
 export function endedRow(ended: EndedServer): ServerRow {
-  const { namespace, name, uid, fleet, node, labels, ending, lifecycle, record } = ended;
+  const { namespace, name, uid, fleet, node, labels, ending, observed, record } = ended;
   return {
-    ...(lifecycle
-      ? basicRow(lifecycle.server)
+    ...(observed
+      ? basicRow(observed.server)
       : { addresses: [], created: timeOf(record?.spec.createdAt), ...shortNames(namesInLabels(labels)) }),
     namespace,
     name,

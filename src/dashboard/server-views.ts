@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { serverProblems } from "#diagnosis/problems/find-problems.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
 import { parametersOf } from "#rules/gameserver/launch.ts";
@@ -12,12 +13,12 @@ import { runOf } from "#rules/gameserver/reuse.ts";
 import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/match/seats.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { problemPage } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
-import { type EndedServer, endedServer, endedServers, endingKey, groupEndings } from "./endings.ts";
+import { type EndedServer, endedServer, endingKey, groupEndings } from "./endings.ts";
 import { digestMatcher, hostedLabels, hostMatcher, namesOf } from "./match-names.ts";
 import { matchesView, matchIdOfLabel, runningMatchRow } from "./match-views.ts";
-import { serverProblems, worstProblems } from "./problems.ts";
 import {
   AVOIDED_FILTER,
   DRAINING_FILTER,
@@ -90,26 +91,30 @@ export function serversView(context: ViewContext): View {
 export function endedView(context: ViewContext): View {
   const { cache, query } = context;
   const { namespace, fleet, node, phase, search, page } = query;
-  const searchable = ({ node, ending, lifecycle }: EndedServer): (string | undefined)[] => [
+  const searchable = ({ node, ending, observed }: EndedServer): (string | undefined)[] => [
     node,
     ending.reason,
     ending.summary,
     ending.signal,
     ending.lastLine,
-    ...Object.values(lifecycle ? namesOf(lifecycle.server) : {}),
-    ...addressesOf(lifecycle?.server.status).map(({ address }) => address),
+    ...Object.values(observed ? namesOf(observed.server) : {}),
+    ...addressesOf(observed?.server.status).map(({ address }) => address),
   ];
-  const hasPhase = ({ ending: { failed, inMatch } }: EndedServer): boolean =>
-    phase === FAILED_MATCH_FILTER ? failed && inMatch : phase === (failed ? "Failed" : "Stopping");
+  const hasPhase = ({ ending: { failed, isFailedMatch } }: EndedServer): boolean =>
+    phase === FAILED_MATCH_FILTER ? isFailedMatch : phase === (failed ? "Failed" : "Stopping");
   const hasDigest = digestMatcher(query.searchText);
-  const matching = endedServers(cache, namespace).filter(
-    (server) =>
-      (!fleet || server.fleet === fleet) &&
-      (!node || server.node === node) &&
-      (!phase || hasPhase(server)) &&
-      (search.length === 0 || hasDigest(server.labels) || matchesSearch(search, server, searchable(server))),
-  );
-  const example = query.uid ? endedServer(cache, query.uid) : undefined;
+  const matching = cache.ends
+    .serverEnds(namespace)
+    .map(endedServer)
+    .filter(
+      (server) =>
+        (!fleet || server.fleet === fleet) &&
+        (!node || server.node === node) &&
+        (!phase || hasPhase(server)) &&
+        (search.length === 0 || hasDigest(server.labels) || matchesSearch(search, server, searchable(server))),
+    );
+  const end = cache.ends.serverEnd(query.uid);
+  const example = end && endedServer(end);
   const alike = example ? matching.filter((server) => endingKey(server) === endingKey(example)) : matching;
   const groups = paginate(
     example ? alike.map((server) => [server] as const) : groupEndings(alike),
@@ -158,9 +163,10 @@ export function serverView(context: ViewContext): View {
   const { namespace, name } = query;
   const newest = newestNamed(cache, namespace, name);
   const uid = query.uid || newest || "";
-  const lifecycle = cache.lifecycles.get(uid);
-  const ended = endedServer(cache, uid);
-  const live = lifecycle?.goneAt === undefined ? lifecycle?.server : undefined;
+  const observed = cache.ends.servers.get(uid);
+  const end = cache.ends.serverEnd(uid);
+  const ended = end && endedServer(end);
+  const live = observed?.goneAt === undefined ? observed?.server : undefined;
   const row = live ? serverRows(context, nodeNotices(cache))(live) : ended && endedRow(ended);
   if (!row)
     return {
@@ -169,8 +175,8 @@ export function serverView(context: ViewContext): View {
     };
   const match = live && runningMatchRow(live);
   const isRevealed = query.reveal === (match?.uid ?? uid);
-  const pod = lifecycle?.pod;
-  const server = lifecycle && (isRevealed ? lifecycle.server : withoutParameterValues(lifecycle.server));
+  const pod = observed?.pod;
+  const server = observed && (isRevealed ? observed.server : withoutParameterValues(observed.server));
   const parameters = server && (match || row.ending?.inMatch) ? parametersOf(server) : {};
   const containers = [
     ...(server?.spec.template.spec?.containers ?? []),
@@ -183,7 +189,7 @@ export function serverView(context: ViewContext): View {
     match,
     run: server ? server.spec.reuse && runOf(server) : ended?.record?.spec.run,
     parameters: Object.entries(parameters).map(([name, value]) => (isRevealed ? { name, value } : { name })),
-    problems: worstProblems(live ? serverProblems(cache, live, now) : []),
+    problems: problemPage(live ? serverProblems(live, end?.ending, { podOf: () => pod, now }) : []),
     containers: [...new Set([server?.spec.container ?? [], containers.map(({ name }) => name)].flat())],
     // Logs are found by name, so an earlier server must not get a later one's.
     mayHaveKeptLog: isLocal && !live && uid === newest,
@@ -192,7 +198,7 @@ export function serverView(context: ViewContext): View {
     annotations: server?.metadata.annotations ?? {},
     usage: server ? usageOf(server) : [],
     seats: server && { expired: expiredSeats(server), warning: whySeatsAreKept(server) },
-    timeline: lifecycle?.timeline ?? recordedTimeline(ended),
+    timeline: (observed && cache.timelines.get(observed)) ?? recordedTimeline(ended),
     events: eventRows([pod?.metadata.uid, uid].flatMap((each) => (each ? eventsOf(each) : []))),
     yaml: toYaml(server ?? ended?.record ?? {}),
   };
@@ -212,7 +218,10 @@ function withoutParameterValues(server: GameServer): GameServer {
 export function newestNamed(cache: ClusterCache, namespace: string, name: string): string | undefined {
   const live = cache.servers.lister.get(`${namespace}/${name}`);
   if (live) return live.metadata.uid;
-  const named = endedServers(cache, namespace).filter((each) => each.name === name);
+  const named = cache.ends
+    .serverEnds(namespace)
+    .map(endedServer)
+    .filter((each) => each.name === name);
   return named.sort((a, b) => b.ending.time - a.ending.time)[0]?.uid;
 }
 

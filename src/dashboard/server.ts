@@ -15,7 +15,6 @@ import { createTimedServer } from "#net/http/peer-timeouts.ts";
 import { readBody } from "#net/http/read-body.ts";
 import { pageNotFound, respond } from "#net/http/respond.ts";
 import { StadionError } from "#operations/errors.ts";
-import { followStoreFailure } from "#operations/store-health.ts";
 import { Access, checkOrigin, SECURITY_HEADERS } from "./access.ts";
 import { ACTIONS } from "./actions.ts";
 import { dryRun } from "./allocations.ts";
@@ -56,10 +55,9 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   server.maxConnections = MAX_CONNECTIONS;
   await listen(server, { host: HOST, port: options.port });
   const origin = `http://${HOST}:${(server.address() as AddressInfo).port}`;
-  const storeFailure = options.isLocal ? followStoreFailure(options.transport, options.clock) : () => undefined;
-  const backend: Backend = { ...options, caches: new ClusterCaches(options.client, options.clock), storeFailure };
+  const backend: Backend = { ...options, caches: new ClusterCaches(options, options.clock) };
   for (const match of options.earlierMatches?.toReversed() ?? [])
-    backend.caches.for(match.namespace).endedMatches.add(match);
+    backend.caches.for(match.namespace).ends.matches.add(match);
   const access = new Access();
 
   const handle = async (request: IncomingMessage, signal: AbortSignal): Promise<BytesResponse> => {

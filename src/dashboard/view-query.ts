@@ -42,8 +42,7 @@ export interface ViewContext {
   readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
   /** Only the local cluster serves the logs of ended servers. */
   readonly isLocal: boolean;
-  /** Why a local cluster's store cannot write. */
-  readonly storeFailure?: string | undefined;
+  readonly commandPrefix: string;
 }
 
 /** Names become segments of API paths, so anything else is rejected with BadRequest. */

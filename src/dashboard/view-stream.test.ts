@@ -12,9 +12,10 @@ test("a page that stays open shows the same as a new one, also after its objects
   const world = await withFleet(fleetOf("arena", 1));
   const { clock } = world;
   const { client } = world.api;
-  const caches = new ClusterCaches(client, clock);
+  const transport = { exchange: () => Promise.reject(new Error("no match service")) } as never;
+  const caches = new ClusterCaches({ client, transport }, clock);
   onTestFinished(() => caches.stop());
-  const backend = { caches, client, clock, namespace: "default", storeFailure: () => undefined } as unknown as Backend;
+  const backend = { caches, client, clock, namespace: "default" } as unknown as Backend;
   const openPage = (query: string) => {
     const closed = new AbortController();
     const page = { query, view: undefined as Frame["view"] | undefined, close: () => closed.abort() };

@@ -51,7 +51,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
     const cache = caches.for(namespace);
     const { outage } = cache;
-    const storeFailure = backend.storeFailure();
+    const storeFailure = cache.checks.storeFailure;
     const frame: Frame = {
       cluster: ownClusterName(cache) ?? cluster,
       commandPrefix,
@@ -62,7 +62,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
       disconnected: outage ? (describeApiFailure(outage) ?? messageOf(outage)) : undefined,
       storeFailure: storeFailure && describeStoreFailure(storeFailure),
       forbidden: cache.forbidden,
-      view: buildView({ cache, query: { ...query, namespace }, now: clock.now(), storeFailure, ...readers }),
+      view: buildView({ cache, query: { ...query, namespace }, now: clock.now(), commandPrefix, ...readers }),
     };
     for (const [key, { stop }] of watches) {
       if (used.delete(key)) continue;

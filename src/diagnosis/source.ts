@@ -9,6 +9,7 @@ import { listAll } from "#kube/list-all.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentEndedPod, AgentPort } from "#local/agent.ts";
 import { openLog } from "#operations/logs.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import { gamePorts } from "./host/game-ports.ts";
 
 export const MAX_OUTPUT_LINES = 20;
@@ -19,6 +20,7 @@ export const LOG_TIMEOUT_MS = 5000;
 interface Caller {
   /** Set unless the cluster is a local one. */
   readonly kubernetes: object | undefined;
+  readonly commandPrefix: string;
   readonly agent: AgentPort;
   readonly signal: AbortSignal;
   readonly warn: (message: string) => void;
@@ -32,6 +34,8 @@ export interface Source {
   readonly agent: AgentPort | undefined;
   /** Only the local cluster keeps the logs of ended servers. */
   readonly isLocal: boolean;
+  /** How a suggested command starts. */
+  readonly commandPrefix: string;
   /** Reports evidence that could not be read, once. */
   readonly warn: (message: string) => void;
   /** Newest first, of all namespaces. */
@@ -69,6 +73,7 @@ export function sourceOf(session: Caller, { client, transport }: Pick<Source, "c
     signal: session.signal,
     agent: isLocal ? session.agent : undefined,
     isLocal,
+    commandPrefix: session.commandPrefix,
     warn,
     keptLogs: () => {
       logs ??= session.agent.endedPods().catch(() => {
@@ -113,6 +118,13 @@ export async function recordedEndings(
     .sort((a, b) => Date.parse(b.ending.endedAt) - Date.parse(a.ending.endedAt));
 }
 
+export const NOT_INSTALLED = "the CRD is not installed";
+
+export function whyUnreadable(error: unknown): string {
+  if (isForbidden(error)) return "permission denied";
+  return isNotFound(error) ? NOT_INSTALLED : messageOf(error);
+}
+
 /** Warns of a missing CRD or permission, and gives no items. */
 export async function optional<T>(
   { warn }: Source,
@@ -123,7 +135,7 @@ export async function optional<T>(
     return (await list).items;
   } catch (error) {
     if (!isForbidden(error) && !isNotFound(error)) throw error;
-    warn(`cannot read ${what}: ${isForbidden(error) ? "permission denied" : "the CRD is not installed"}`);
+    warn(`cannot read ${what}: ${whyUnreadable(error)}`);
     return [];
   }
 }

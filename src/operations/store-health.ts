@@ -2,9 +2,7 @@
 import { buffer } from "node:stream/consumers";
 import { STORE_HEALTH_PATH, storeFailureIn } from "#api/meta/store-failure.ts";
 import type { Transport } from "#kube/transport/transport.ts";
-import type { Clock } from "#runtime/clock.ts";
 
-const POLL_MS = 2000;
 /** A disk that hangs must not hold up a command that only reads. */
 const TIMEOUT_MS = 5000;
 
@@ -14,17 +12,3 @@ export const readStoreFailure = (transport: Pick<Transport, "text">): Promise<st
     .text({ method: "GET", path: STORE_HEALTH_PATH, signal: AbortSignal.timeout(TIMEOUT_MS) })
     .then(buffer)
     .then(() => undefined, storeFailureIn);
-
-/** Returns the last result, and refreshes it in the background. Each check is a write, so none is made while nobody asks. */
-export function followStoreFailure(transport: Pick<Transport, "text">, clock: Clock): () => string | undefined {
-  let failure: string | undefined;
-  let dueAt = -Infinity;
-  return () => {
-    if (clock.monotonic() < dueAt) return failure;
-    dueAt = Infinity;
-    void readStoreFailure(transport).then((result) => {
-      [failure, dueAt] = [result, clock.monotonic() + POLL_MS];
-    });
-    return failure;
-  };
-}

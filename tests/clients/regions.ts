@@ -20,7 +20,7 @@ import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
 import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
-import { listNamespace, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
+import { listObjects, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
@@ -72,7 +72,7 @@ export class Region {
   async status(): Promise<AllocationStatus> {
     const { api, clock } = this.world;
     const objects = {
-      ...(await listNamespace(api.client, "default")),
+      ...(await listObjects(api.client, { namespaces: ["default"] })),
       records: await this.world.all(GAMESERVERRECORDS),
     };
     return decideAllocationStatus(snapshotOf(objects, false, clock.now()));

@@ -1,10 +1,13 @@
 /** Runs `stadion dashboard` and inspects its page. */
 import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
+import type { Frame } from "#dashboard/protocol.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { Program } from "./program.ts";
 
@@ -19,6 +22,24 @@ export async function runDashboard(...flags: readonly string[]): Promise<Dashboa
     await sleep(10);
   }
   return Object.assign(program, { url: /http:\S+/.exec(program.out)?.[0] ?? "" });
+}
+
+/** Calls the dashboard as its page does. With a body, it is a POST. */
+export async function askDashboard({ url }: DashboardProcess, path: string, body?: object): Promise<Response> {
+  const { origin } = new URL(url);
+  const cookie = (await fetch(url, { redirect: "manual" })).headers.get("set-cookie")?.split(";")[0] ?? "";
+  const request = body && { method: "POST", body: JSON.stringify(body) };
+  return fetch(origin + path, { headers: { origin, cookie }, ...request });
+}
+
+/** What a page would show now. */
+export async function readFrame(dashboard: DashboardProcess, query: string): Promise<Frame> {
+  const stream = Readable.fromWeb((await askDashboard(dashboard, `/api/view?${query}`)).body as never);
+  for await (const line of createInterface(stream)) {
+    stream.destroy();
+    return JSON.parse(line.slice("data: ".length));
+  }
+  throw new Error(`the dashboard sent no frame for ${query}`);
 }
 
 export const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });

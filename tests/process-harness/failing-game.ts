@@ -10,6 +10,9 @@ const failures = {
   hang: () => clearInterval(health),
   "crash-on-stop": () => process.on("SIGTERM", failures.exit),
   "hang-on-stop": () => process.on("SIGTERM", () => console.log("still saving")),
+  "save-on-stop": () => process.on("SIGTERM", () => process.exit(0)),
+  shutdown: () => call("/shutdown"),
+  ready: () => call("/ready"),
   leak: () => { for (const kept = []; ; ) kept.push(Buffer.alloc(1 << 24, 1)); },
 };
 const socket = require("node:dgram").createSocket("udp4");

@@ -129,6 +129,11 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     why: "may not be imported by matches/clusters, which reaches every cluster through a Place",
   },
   {
+    from: /^(cli|dashboard)\//,
+    to: /^(rules\/endings\/(classify|match-outcome|stop-result)|rules\/match\/(end-cause|decide-check)|rules\/fleet\/diagnose)\.ts$|^kube\/caches\/endings\//,
+    why: "classifies ends or diagnoses fleets. Ask diagnosis/, so that every command and page says the same",
+  },
+  {
     from: /^(?!rules\/match\/)/,
     to: /^rules\/match\/(allocate|edit|reset)\.ts$/,
     why: "changes the state of a match, which other modules do through transition()",

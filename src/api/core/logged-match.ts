@@ -18,7 +18,10 @@ export interface LoggedMatch {
 }
 
 export interface MatchEnd {
+  /** When it was noticed. */
   readonly time: number;
+  /** The time that the write which ended the match has stored. */
+  readonly storedTime?: number | undefined;
   readonly reason: string;
   readonly endedBy?: string | undefined;
   readonly failed: boolean;

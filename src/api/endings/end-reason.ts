@@ -64,15 +64,24 @@ export const STOP_FAILURES: Readonly<Record<StopFailure, string>> = {
 export const describeFailedStop = (failure: StopFailure | undefined): string =>
   failure ? `, and the game ${Object.hasOwn(STOP_FAILURES, failure) ? STOP_FAILURES[failure] : "failed to stop"}` : "";
 
-/** True if the players did not get their match. A lifetime limit, and stopping the local cluster, are the user's choice. */
-export function isFailedMatch(ending: { reason: EndReason; inMatch: boolean; exitCode?: number | undefined }): boolean {
-  const { reason, inMatch, exitCode } = ending;
-  if (!inMatch || !Object.hasOwn(END_REASONS, reason)) return false;
+interface Ended {
+  /** `Unhealthy` stands for a failure whose cause is not known. */
+  readonly reason: string;
+  readonly inMatch: boolean;
+  readonly exitCode?: number | undefined;
+  readonly matchEndCause?: string | undefined;
+}
+
+/**
+ * True if the players did not get their match. Every count of failed matches uses this. A lifetime limit, and stopping the local
+ * cluster, are the user's choice.
+ */
+export function isFailedMatch({ reason, inMatch, exitCode, matchEndCause }: Ended): boolean {
+  if (!inMatch || reason === "MaxAllocatedSeconds" || reason === "ClusterStopped") return false;
   // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
-  if (reason === "Crashed") return exitCode !== 0;
-  return (
-    reason === "ClaimTimeout" || (isFailure(reason) && reason !== "MaxAllocatedSeconds" && reason !== "ClusterStopped")
-  );
+  if (reason === "Crashed") return exitCode !== 0 || matchEndCause === "LaunchFailed";
+  if (reason === "ClaimTimeout" || reason === "Unhealthy") return true;
+  return Object.hasOwn(END_REASONS, reason) && isFailure(reason as EndReason);
 }
 
 /** True for the reasons that leave a GameServerRecord. A failed stop and a failed match leave one too. */

@@ -55,6 +55,7 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
     commandPrefix: session.commandPrefix,
     curl: async (json) => curlCommand(kubernetes ? undefined : await readEndpoints(dataDir), json),
     isLocal: !kubernetes,
+    agent: kubernetes ? undefined : session.agent,
     dataDir,
     earlierMatches: kubernetes ? [] : await session.agent.matches().catch(() => []),
     matchLog: ({ server: { namespace, name }, uid, matchId, state }, tail, signal) => {

@@ -231,7 +231,7 @@ test("lists abandoned servers, except those with the sdk-claimed annotation", as
   await client.create(GAMESERVERS, allocated("confirmed", { "agones.dev/sdk-claimed": "true" }));
   expect(parseJson((await run("status -o json")).out)).not.toHaveProperty("abandonedGameServers");
   await client.create(GAMESERVERS, allocated("left"));
-  expect((await run("status")).out).toMatch(/^Warning: .* default\/left$/m);
+  expect((await run("status")).out).toMatch(/^Warning: GameServer default\/left: .* caller that had left/m);
   expect(parseJson((await run("status -o json")).out)).toMatchObject({
     abandonedGameServers: [{ namespace: "default", name: "left" }],
   });

@@ -1,39 +1,31 @@
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { NODES } from "#api/core/resources.ts";
-import { GAMESERVERRECORDS } from "#api/endings/record.ts";
-import type { KubeObject, ResourceType } from "#api/meta/object.ts";
+import type { JsonValue } from "#api/meta/json.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
-import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
-import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
 import { isDown } from "#diagnosis/allocations/decide-request-cause.ts";
-import { withStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
-import { readLostTrust } from "#diagnosis/allocations/lost-trust.ts";
-import { listDetails, listOptional, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
-import { findFixedPorts } from "#diagnosis/host/fixed-port.ts";
-import { sourceOf } from "#diagnosis/source.ts";
+import { listObjects } from "#diagnosis/allocations/snapshot.ts";
+import { runChecks } from "#diagnosis/checks.ts";
+import { diagnose } from "#diagnosis/diagnose.ts";
+import { decideNodeNotices } from "#diagnosis/problems/decide-node-notices.ts";
+import { describeUnchecked } from "#diagnosis/problems/problem.ts";
+import { NOT_INSTALLED, sourceOf } from "#diagnosis/source.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { type AgentContainer, type AgentIdentity, type AgentPort, isSilent } from "#local/agent.ts";
-import { type ClusterWarning, clusterWarnings } from "#local/manifest-support/cluster-warnings.ts";
 import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
 import { StadionError } from "#operations/errors.ts";
-import { readStoreFailure } from "#operations/store-health.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
-import { MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
-import { ABANDONED_LABEL } from "#rules/match/keys.ts";
+import { MAINTENANCE_TAINT } from "#rules/gameserver/leaving-node.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
+import { formatted, type OutputFormat, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
-import { autoscalerWarnings } from "../status/autoscaler-warnings.ts";
 import { type AvoidedServers, countAvoided, describeAvoided } from "../status/avoided-servers.ts";
 import { describeControlPlaneDown } from "../status/control-plane-down.ts";
-import { orphanedSetWarnings } from "../status/orphaned-sets.ts";
 import { describeUpgrade, type UpgradeStatus, upgradeStatus } from "../status/pending-upgrade.ts";
-import { describeAllocations, progressOf } from "../status/print-allocations.ts";
+import { describeAllocations, problemLine, progressOf, warningOf } from "../status/print-allocations.ts";
 
 /** `status`: prints a cluster summary. Fails if a component is down. */
 export function addStatus(program: Command, session: Session): void {
@@ -108,35 +100,17 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   await using connection = session.connect();
   const { client, dataDir } = connection;
   const { kubernetes, terminal } = session;
-  const missing: string[] = [];
-  const itemsOf = async <T extends KubeObject>(type: ResourceType<T>, namespace?: string): Promise<readonly T[]> => {
-    try {
-      return (await client.list(type, { namespace })).items;
-    } catch (error) {
-      if (kubernetes && isForbidden(error) && namespace === undefined) {
-        const shown = type.namespaced ? `only namespace ${kubernetes.namespace}` : "none";
-        terminal.err(`Warning: no permission to list all ${type.plural}; showing ${shown}`);
-        return type.namespaced ? itemsOf(type, kubernetes.namespace) : [];
-      }
-      if (!isNotFound(error)) throw error;
-      missing.push(`${type.plural}.${type.group}`);
-      return [];
-    }
-  };
-  const [[{ agent, hangs, containers }, storeFailure], nodes, fleets, servers, details, records, lostTrust] =
-    await Promise.all([
-      kubernetes
-        ? ([{ agent: undefined, hangs: false, containers: [] }, undefined] as const)
-        : Promise.all([asked(session.agent), readStoreFailure(connection.transport)]),
-      itemsOf(NODES),
-      itemsOf(FLEETS),
-      itemsOf(GAMESERVERS),
-      listDetails(client, [undefined, kubernetes?.namespace]),
-      listOptional(client, GAMESERVERRECORDS, [undefined, kubernetes?.namespace]),
-      kubernetes && readLostTrust(client),
-    ]);
-  const snapshot = snapshotOf({ ...details, nodes, fleets, servers, records, lostTrust }, !kubernetes, clock.now());
-  const allocations = withStoreFailure(decideAllocationStatus(snapshot), storeFailure);
+  const source = sourceOf(session, connection);
+  const [{ agent, hangs }, objects] = await Promise.all([
+    kubernetes ? { agent: undefined, hangs: false } : asked(session.agent),
+    listObjects(client, { namespaces: [undefined, kubernetes?.namespace] }),
+  ]);
+  const { nodes, fleets, servers } = objects;
+  const checks = await runChecks(source, objects);
+  const { snapshot, allocations, problems, unchecked } = diagnose(objects, checks, { ...source, now: clock.now() });
+  const missing = [FLEETS, GAMESERVERS]
+    .filter(({ plural }) => unchecked.some(({ what, why }) => what === plural && why === NOT_INSTALLED))
+    .map(({ plural, group }) => `${plural}.${group}`);
   const avoided = countAvoided(servers, snapshot.eligibilityOf);
   const down = snapshot.regions
     .filter(isDown)
@@ -144,12 +118,12 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   const abandoned = servers
     .filter((server) => readMatch(server).isAbandoned)
     .map(({ metadata: { namespace = "", name = "" } }) => ({ namespace, name }));
-  const leaving = nodes.flatMap((node) => {
-    const departure = nodeDeparture(node);
-    if (!departure) return [];
-    const { cause, terminating, deadline } = departure;
-    return { name: node.metadata.name ?? "", cause, terminating, ...(deadline && { deadline: timeText(deadline) }) };
-  });
+  const leaving = [...decideNodeNotices(nodes, servers)]
+    .filter(([, { kind }]) => kind !== "Not ready")
+    .map(([name, { cause, terminating, deadline }]) => ({
+      ...{ name, cause, terminating },
+      ...(deadline && { deadline: timeText(deadline) }),
+    }));
   const pendingUpgrade = agent && (await upgradeStatus(connection, agent, servers));
   const report = {
     ...(kubernetes ? { server: kubernetes.server } : { dataDir }),
@@ -180,21 +154,18 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     ...(leaving.length > 0 && { leavingNodes: leaving }),
     ...(avoided.length > 0 && { avoidedGameServers: avoided }),
     ...(abandoned.length > 0 && { abandonedGameServers: abandoned }),
-    warnings: [
-      ...(kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers, containers })),
-      ...autoscalerWarnings(details.autoscalers, fleets),
-      ...orphanedSetWarnings(details.sets, fleets, session.commandPrefix),
-    ],
+    warnings: problems.map(warningOf),
+    unchecked,
   };
-  if (output === "json" || output === "yaml") session.terminal.out(await formatted(report, output));
+  if (output === "json" || output === "yaml")
+    session.terminal.out(await formatted(report as unknown as JsonValue, output));
   else {
-    const fixedPorts = await findFixedPorts(sourceOf(session, connection), allocations.causes, fleets);
     if (missing.length === 0)
-      terminal.out(
-        `${describeAllocations(allocations, fleets, details.sets, session.commandPrefix, fixedPorts).join("\n\n")}\n`,
-      );
+      terminal.out(`${describeAllocations(allocations, fleets, problems, session.commandPrefix).join("\n\n")}\n`);
     const ready = servers.filter(({ status }) => status?.state === "Ready");
     printReport(session, report, ready.filter((server) => snapshot.eligibilityOf(server).rank === "Never").length);
+    const notes = [...problems.filter(({ isSymptom }) => !isSymptom).map(problemLine), describeUnchecked(unchecked)];
+    if (notes.some(Boolean)) terminal.out(`\n${notes.join("\n").trimEnd()}`);
   }
   if (kubernetes && missing.length > 0)
     throw new StadionError(
@@ -266,19 +237,6 @@ function printReport({ terminal, kubernetes, commandPrefix }: Session, report: R
   );
   const avoided = report.avoidedGameServers?.filter(({ namespace, fleet }) => !drained.has(`${namespace}/${fleet}`));
   if (avoided?.length) terminal.out(`\n${avoided.map(describeAvoided).join("\n")}`);
-  if (report.abandonedGameServers) printAbandoned(terminal, report.abandonedGameServers);
-  if (report.warnings.length > 0) terminal.out("");
-  for (const { object, message } of report.warnings) terminal.out(`Warning: ${object}: ${oneLine(message)}`);
-}
-
-const MAX_NAMED = 5;
-
-function printAbandoned(terminal: Session["terminal"], servers: NonNullable<Report["abandonedGameServers"]>): void {
-  const names = servers.slice(0, MAX_NAMED).map(({ namespace, name }) => `${namespace}/${name}`);
-  if (servers.length > MAX_NAMED) names.push(`and ${servers.length - MAX_NAMED} more`);
-  const subject = servers.length === 1 ? "1 game server was" : `${servers.length} game servers were`;
-  terminal.out(`\nWarning: ${subject} allocated to a caller that had left: ${names.join(", ")}`);
-  terminal.out(`They have the label ${ABANDONED_LABEL}, and keep running because a match may have started anyway.`);
 }
 
 /** Formats a memory quantity for display. */
@@ -288,7 +246,6 @@ function gibibytes(memory: string): string {
 }
 
 interface Report extends Partial<ServiceEndpoints> {
-  readonly warnings: readonly ClusterWarning[];
   readonly controlPlane: string;
   readonly server?: string;
   readonly nodeAgent?: { readonly state: string; readonly pid?: number };
@@ -309,5 +266,4 @@ interface Report extends Partial<ServiceEndpoints> {
     readonly deadline?: string;
   }[];
   readonly avoidedGameServers?: readonly AvoidedServers[];
-  readonly abandonedGameServers?: readonly { readonly namespace: string; readonly name: string }[];
 }

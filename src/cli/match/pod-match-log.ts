@@ -1,5 +1,6 @@
 /** Cuts one match out of a Pod's log. Lines are read first and judged afterwards, because the next match can begin at any time. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { runLine } from "#api/core/supervision.ts";
@@ -7,7 +8,6 @@ import { controllerOf } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { isLatestMatch } from "#diagnosis/ends/decide-host.ts";
 import { type FoundMatch, serverOf } from "#diagnosis/ends/find-match.ts";
-import { hasEnded } from "#rules/endings/classify.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { isBetweenMatches, readMatch } from "#rules/match/read.ts";
 import { allocationIdOf } from "#rules/match/write-ids.ts";
@@ -159,7 +159,8 @@ class RangeFinder {
   async after(lines: readonly TimedLine[]): Promise<LogRange> {
     for (let attempt = 1; this.#range?.until === undefined; attempt++) {
       // A server that has ended gets no other match.
-      const server = hasEnded(this.#server) ? this.#server : await serverOf(this.#source.client, this.#match);
+      const hasEnded = isTerminal(this.#server) || isBeingDeleted(this.#server);
+      const server = hasEnded ? this.#server : await serverOf(this.#source.client, this.#match);
       if (!server && this.#range && lines.length === 0) return { ...this.#range, isOver: true };
       if (!server) throw new NoMatchLog("gone");
       const range = await this.#find(server, lines);

@@ -14,7 +14,7 @@ test("scale warns when an autoscaler manages the fleet, and status warns about a
     out: "fleets/arena scaled to 3",
     err: expect.stringContaining("autoscaler buffer manages"),
   });
-  expect(JSON.parse((await run("status -o json")).out).warnings).toEqual([
+  expect(JSON.parse((await run("status -o json")).out).warnings).toMatchObject([
     {
       object: "FleetAutoscaler default/typo",
       message: expect.stringContaining('"arnea" does not exist: did you mean arena?'),

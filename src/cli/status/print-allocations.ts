@@ -1,31 +1,25 @@
 /** The first screen of `stadion status`: the answer, its cause, and the fleets. */
-import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { FIXED_PORT, type FixedPorts } from "#diagnosis/host/fixed-port.ts";
+import type { Problem, ProblemReason } from "#diagnosis/problems/problem.ts";
 import {
   type AllocationStatus,
-  CAUSE_NAMES,
   type Cause,
+  causeTitleOf,
   explainsState,
   type FleetRequests,
+  titleOf,
 } from "#rules/allocation/allocation-status.ts";
-import { describeServing } from "#rules/fleet/serving.ts";
 import { oneLine, textTable } from "../output.ts";
 
 const MAX_CAUSES = 4;
 
 /** `advice` and the command are on lines of their own. */
-export function causeLines(
-  label: string,
-  { reason, message, advice, command, fleets: [fleet = ""] }: Cause,
-  commandPrefix: string,
-  fixedPorts: FixedPorts,
-): string[] {
-  const portAdvice = reason === "BrokenBuild" && fixedPorts.get(fleet);
-  if (portAdvice) return [`${label}: ${FIXED_PORT}. ${oneLine(message)}`, portAdvice];
+export function causeLines(label: string, cause: Cause, commandPrefix: string): string[] {
+  const { message, advice, command } = cause;
   return [
-    `${label}: ${CAUSE_NAMES[reason]}. ${oneLine(message)}`,
+    `${label}: ${titleOf(cause)}. ${oneLine(message)}`,
     oneLine(advice),
     ...(command ? [`  ${commandPrefix} ${oneLine(command)}`] : []),
   ];
@@ -41,9 +35,8 @@ export const progressOf = ({ status }: Fleet): string =>
 export function describeAllocations(
   status: AllocationStatus,
   fleets: readonly Fleet[],
-  sets: readonly GameServerSet[],
+  problems: readonly Problem[],
   commandPrefix: string,
-  fixedPorts: FixedPorts,
 ): string[] {
   const byKey = new Map(fleets.map((fleet) => [objectKey(fleet), fleet]));
   const fleetOf = ({ namespace, name }: FleetRequests): Fleet | undefined => byKey.get(`${namespace}/${name}`);
@@ -53,23 +46,18 @@ export function describeAllocations(
       !cause.ongoing ? "Earlier" : explainsState(cause.fleets, status.state) ? label : "Warning",
       cause,
       commandPrefix,
-      fixedPorts,
     ).join("\n");
   return [
     oneLine(status.summary),
     ...(main ? [linesOf(main, "Cause")] : []),
-    ...(status.fleets.length > 0 ? [tableOf(status, fleetOf, fixedPorts)] : []),
+    ...(status.fleets.length > 0 ? [tableOf(status, fleetOf)] : []),
     ...others.slice(0, MAX_CAUSES - 1).map((cause) => linesOf(cause, "Also")),
     ...(others.length >= MAX_CAUSES ? [`${status.causes.length} causes in all; -o json lists them.`] : []),
-    ...status.fleets.flatMap((row) => noteOf(fleetOf(row), sets, row) || []),
+    ...status.fleets.flatMap((row) => noteOf(fleetOf(row), problems, row) || []),
   ];
 }
 
-function tableOf(
-  status: AllocationStatus,
-  fleetOf: (row: FleetRequests) => Fleet | undefined,
-  fixedPorts: FixedPorts,
-): string {
+function tableOf(status: AllocationStatus, fleetOf: (row: FleetRequests) => Fleet | undefined): string {
   const known = (count: number): number | undefined => (status.state === "Unknown" ? undefined : count);
   const columns: Record<string, (row: FleetRequests) => string | number | undefined> = {
     NAMESPACE: ({ namespace }) => namespace || "<none>",
@@ -85,26 +73,40 @@ function tableOf(
     ...(status.passedOn > 0 && { "PASSED ON": ({ passedOn }: FleetRequests) => passedOn }),
     ...(status.failedMatches > 0 && { "FAILED MATCHES": ({ failedMatches }: FleetRequests) => failedMatches }),
     ...(status.fleets.some(({ cause }) => cause) && {
-      CAUSE: ({ namespace, name, cause }: FleetRequests) =>
-        cause === "BrokenBuild" && fixedPorts.has(`${namespace}/${name}`) ? FIXED_PORT : cause && CAUSE_NAMES[cause],
+      CAUSE: (row: FleetRequests) => row.cause && causeTitleOf(status, row),
     }),
   };
   const rows = status.fleets.map((row) => Object.values(columns).map((cell) => oneLine(String(cell(row) ?? "-"))));
   return textTable(Object.keys(columns), rows);
 }
 
-/** A fleet's progress is left out if it is a symptom of the fleet's cause. */
-function noteOf(
-  fleet: Fleet | undefined,
-  sets: readonly GameServerSet[],
-  { cause }: FleetRequests,
-): string | undefined {
+/** A fleet's progress is left out if its cause or a problem says the same. */
+function noteOf(fleet: Fleet | undefined, problems: readonly Problem[], { cause }: FleetRequests): string | undefined {
   if (!fleet) return undefined;
   const { phase, revision, message = "" } = fleet.status?.rollout ?? {};
-  const serving = describeServing(fleet, sets);
-  const isStopped = phase === "Aborted" || phase === "Paused" || (phase === "Blocked" && (serving || !cause));
-  if (isStopped && cause !== "BrokenBuild")
-    return `Fleet ${objectKey(fleet)}: ${serving ? `${serving} ` : ""}Revision ${revision} is ${phase.toLowerCase()}: ${oneLine(message)}`;
-  const progress = cause ? "" : progressOf(fleet);
+  if (phase === "Paused" && cause !== "BrokenBuild")
+    return `Fleet ${objectKey(fleet)}: Revision ${revision} is paused: ${oneLine(message)}`;
+  const isSaid = problems.some(({ uid, reason }) => uid === fleet.metadata.uid && STALLS.includes(reason));
+  const progress = cause || isSaid ? "" : progressOf(fleet);
   return progress && `Fleet ${objectKey(fleet)}: ${oneLine(progress)}`;
+}
+
+const STALLS: readonly ProblemReason[] = [
+  "RolloutAborted",
+  "RolloutBlocked",
+  "ServersDoNotStart",
+  "ReplacementBlocked",
+];
+
+/** The JSON form of a problem. */
+export const warningOf = ({ kind, namespace, name, reason, severity, message, similar }: Problem) => ({
+  object: `${kind} ${namespace && `${namespace}/`}${name}${similar ? ` and ${similar} more` : ""}`,
+  message,
+  reason,
+  severity,
+});
+
+export function problemLine(problem: Problem): string {
+  const { object, message } = warningOf(problem);
+  return oneLine(`Warning: ${object}: ${message}`);
 }

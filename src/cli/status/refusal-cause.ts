@@ -3,10 +3,10 @@
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { CANNOT_SAVE } from "#api/meta/store-failure.ts";
-import { decideAllocationStatus } from "#diagnosis/allocations/decide-allocation-status.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
-import { listNamespace, snapshotOf } from "#diagnosis/allocations/snapshot.ts";
-import { findFixedPorts } from "#diagnosis/host/fixed-port.ts";
+import { listObjects } from "#diagnosis/allocations/snapshot.ts";
+import { runChecks } from "#diagnosis/checks.ts";
+import { diagnose } from "#diagnosis/diagnose.ts";
 import { sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { reasonLines } from "#operations/allocation-failure.ts";
@@ -56,9 +56,8 @@ async function localCause(
   const { fleet, selectors } = targetOf(spec);
   if (outcome === "NoServer" && selectors.length === 0)
     return ["Cause: The request only joins a running match, and none that it selects takes players."];
-  const objects = await listNamespace(connection.client, namespace, selectors.length === 1 ? fleet : undefined).catch(
-    () => {},
-  );
+  const scope = { namespaces: [namespace], fleet: selectors.length === 1 ? fleet : undefined };
+  const objects = await listObjects(connection.client, scope).catch(() => {});
   if (!objects) return [];
   const now = clock.now();
   const multiCluster = spec.multiClusterSetting?.enabled;
@@ -73,16 +72,18 @@ async function localCause(
     isWaiting: false,
     lastAt: now,
   };
-  const snapshot = snapshotOf(objects, !session.kubernetes, now);
-  // Other requests are evidence, but their causes must not come first.
-  const others = snapshot.requests?.map((each) => ({ ...each, count: 0, latest: 0 })) ?? [];
-  const { causes } = decideAllocationStatus({ ...snapshot, requests: [request, ...others] });
+  const source = sourceOf(session, connection);
+  const { causes } = diagnose(objects, await runChecks(source, objects), {
+    ...source,
+    now,
+    // Other requests are evidence, but their causes must not come first.
+    requests: (others = []) => [request, ...others.map((each) => ({ ...each, count: 0, latest: 0 }))],
+  }).allocations;
   const cause = causes.find(({ requests }) => requests > 0);
   // The error already says that.
   if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));
-  const fixedPorts = await findFixedPorts(sourceOf(session, connection), [cause], objects.fleets);
-  return [...causeLines("Cause", cause, session.commandPrefix, fixedPorts), ...(canWait ? waitHint(cause, spec) : [])];
+  return [...causeLines("Cause", cause, session.commandPrefix), ...(canWait ? waitHint(cause, spec) : [])];
 }
 
 const waitHint = ({ reason }: Cause, { waitSeconds }: GameServerAllocationSpec): string[] =>

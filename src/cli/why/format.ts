@@ -4,14 +4,18 @@ import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
-import type { FleetExplanation, ServerExplanation } from "#diagnosis/explain/explain.ts";
+import type { MatchEnd } from "#diagnosis/ends/decide-match-end.ts";
+import type { ServerExplanation } from "#diagnosis/explain/explain.ts";
+import type { FleetExplanation } from "#diagnosis/explain/explain-fleet.ts";
 import type { MatchExplanation } from "#diagnosis/explain/explain-match.ts";
 import type { Remedy } from "#diagnosis/explain/remedy.ts";
 import { FIXED_PORT } from "#diagnosis/host/fixed-port.ts";
+import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { MAX_OUTPUT_LINES } from "#diagnosis/source.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
-import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
+import { CAUSE_NAMES, type CauseReason } from "#rules/allocation/allocation-status.ts";
 import { textTable } from "../output.ts";
+import { causeLines, problemLine } from "../status/print-allocations.ts";
 
 const MAX_ROWS = 10;
 
@@ -28,16 +32,42 @@ export function formatExplanation(
         ? matchLines(found)
         : serverLines(found);
   const warnings = [...gameWarnings, ...stopWarnings].map((each) => `Warning: ${oneLine(each)}`);
-  const hints = [...warnings, ...replacedLines(found, stadion), ...nodeLines(found, stadion), ...adviceLines(found)];
+  const hints = [
+    ...(found.kind === "Fleet" ? diagnosisLines(found, stadion) : []),
+    ...warnings,
+    ...replacedLines(found, stadion),
+    ...nodeLines(found, stadion),
+    ...adviceLines(found),
+  ];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
     hints.push(`Full log: ${stadion} logs ${name}${namespaceFlag(namespace)}`);
   if (found.kind === "Match") hints.push(matchLogHint(found, stadion));
+  if (found.kind === "Fleet" && found.unchecked.length > 0) hints.push(oneLine(describeUnchecked(found.unchecked)));
   return [`${kind} ${oneLine(name)}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join(
     "\n",
   );
 }
+
+/** The causes and problems that no other line has. The table of failures stands for those of ended servers. */
+function diagnosisLines(found: FleetExplanation, stadion: string): string[] {
+  const { causes, problems, findings, startProblem, failures, gameWarnings = [] } = found;
+  const isSaid = (message: string): boolean =>
+    [...findings, ...gameWarnings].some((each) => each.includes(message)) ||
+    (!!startProblem && message.includes(startProblem.detail.replace(/\.$/, "")));
+  return [
+    ...causes
+      .filter(({ reason, matches, message }) => !matches && !OWN_LINES.includes(reason) && !isSaid(message))
+      .flatMap((cause) => causeLines("Cause", cause, stadion)),
+    ...problems
+      .filter(({ reason, isSymptom, message }) => !isSymptom && !reason.startsWith("Rollout") && !isSaid(message))
+      .filter(({ reason }) => reason !== "ServerFailed" || failures.length === 0)
+      .map(problemLine),
+  ];
+}
+
+const OWN_LINES: readonly CauseReason[] = ["BadNode", "ReplacedServer"];
 
 function adviceLines(found: ServerExplanation | FleetExplanation | MatchExplanation): string[] {
   if (found.kind === "Fleet" && found.fixedPort) return [`Cause: ${FIXED_PORT}. ${oneLine(found.fixedPort)}`];
@@ -75,7 +105,7 @@ function serverLines(found: ServerExplanation): string[] {
   return [...factLines(found), ...timeline, ...outputLines("Last output:", found.output)];
 }
 
-function factLines({ ending, labels: all = {}, endedAt }: ServerExplanation): string[] {
+function factLines({ ending, labels: all = {}, endedAt, match }: ServerExplanation): string[] {
   const { [FLEET_LABEL]: fleet, [GAMESERVERSET_LABEL]: _, ...others } = all;
   const { message, fleetName = fleet, revision, nodeName, labels = others, stateSeconds = {} } = ending ?? {};
   const times = Object.entries(stateSeconds).map(([state, seconds]) => `${state} ${formatDuration(seconds * 1000)}`);
@@ -87,13 +117,13 @@ function factLines({ ending, labels: all = {}, endedAt }: ServerExplanation): st
       .map((label) => label.join("="))
       .join(", "),
     Time: times.join(", "),
-    Ended: endedAt && second(endedAt),
+    Ended: endedAt && `noticed at ${second(endedAt)}`,
+    ...(match && endFacts(match)),
   });
 }
 
 function matchLines(match: MatchExplanation): string[] {
-  const { gameServerName, run, fleet, startedAt, endedAt, ending, otherFailures } = match;
-  const seconds = Math.round((Date.parse(endedAt ?? "") - Date.parse(startedAt ?? "")) / 1000);
+  const { gameServerName, run, fleet, startedAt, ending, otherFailures } = match;
   const others = otherFailures.slice(0, MAX_ROWS).map((each) => `${each.gameServerName} (${each.reason})`);
   const facts = listFacts({
     Details: ending?.message,
@@ -102,10 +132,21 @@ function matchLines(match: MatchExplanation): string[] {
     Region: match.region,
     Node: match.nodeName,
     Started: startedAt && second(startedAt),
-    Ended: endedAt && `${second(endedAt)}${seconds >= 0 ? `, after ${formatDuration(seconds * 1000)}` : ""}`,
+    ...endFacts(match, startedAt),
     Earlier: others.join(", "),
   });
   return [...facts, ...outputLines("Last output:", match.output)];
+}
+
+function endFacts(end: MatchEnd, startedAt = ""): Record<string, string | undefined> {
+  const { endedAt = "", endedAtExact, outcome, stopResult, stopFailure } = end;
+  const seconds = Math.round((Date.parse(endedAt) - Date.parse(startedAt)) / 1000);
+  const duration = seconds >= 0 ? `, after ${formatDuration(seconds * 1000)}` : "";
+  return {
+    Ended: endedAt && (endedAtExact ? second(endedAt) + duration : `noticed at ${second(endedAt)}`),
+    Outcome: outcome,
+    Stop: stopResult === "None" ? undefined : stopFailure ? `${stopResult} (${stopFailure})` : stopResult,
+  };
 }
 
 /** Keeps every space, so that the pasted command finds the match. */

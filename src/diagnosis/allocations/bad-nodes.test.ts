@@ -12,7 +12,7 @@ import { settled, update, versionOf, withFleet } from "#tests/controller-harness
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { decideAllocationStatus } from "./decide-allocation-status.ts";
-import { listNamespace, snapshotOf } from "./snapshot.ts";
+import { listObjects, snapshotOf } from "./snapshot.ts";
 
 const STATES = ["Scheduled", "Ready", "Allocated"] as const;
 type Crashes = (server: GameServer) => boolean;
@@ -58,7 +58,8 @@ async function openDay(scheduling: "Packed" | "Distributed", crashState: (typeof
       await world.pass(1000, 1000);
       if (second % 4 > 0) continue;
       await world.allocate("arena", { scheduling });
-      statuses.push(decideAllocationStatus(snapshotOf(await listNamespace(api.client, "default"), false, clock.now())));
+      const objects = await listObjects(api.client, { namespaces: ["default"] });
+      statuses.push(decideAllocationStatus(snapshotOf(objects, false, clock.now())));
     }
     return statuses;
   }

@@ -28,6 +28,7 @@ import {
   type FleetFacts,
   type Hosts,
   type Symptom,
+  unexplained,
 } from "./decide-fleet-cause.ts";
 import { fullAnnotationsWarning } from "./decide-full-annotations.ts";
 import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
@@ -122,7 +123,10 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     const isOver = !isRecent || finding?.reason === "StoreFailing";
     const ongoing = !isOver && (loss ? isNotable(sharesOf(loss, peers(), overall)) : group.isWaiting);
     if (ongoing && loss) lost.add(loss);
-    if (finding) symptoms.push({ finding, fleet: key, requests: totals.refused + totals.waiting, ongoing });
+    // Only allocations can have emptied a buffer that has servers again.
+    const ranOut = ongoing && (isStillEmpty || group.isWaiting || !!own?.inUse || lastServed.has(key));
+    const shown = own && finding?.reason === "EmptyBuffer" && !ranOut ? unexplained(finding, own) : finding;
+    if (shown) symptoms.push({ finding: shown, fleet: key, requests: totals.refused + totals.waiting, ongoing });
   }
   const activityOf = (key: string) => ({
     facts: facts.find(({ fleet }) => objectKey(fleet) === key),
@@ -185,7 +189,7 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
   return { ...headline, windowSeconds: RECENT_MS / 1000, ...totals, causes, fleets };
 }
 
-function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
+export function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
   const { fleets, sets, autoscalers, servers, records = [], nodes, eligibilityOf, now } = snapshot;
   const recordsOf = Map.groupBy(records, fleetKey);
   const setsOf = Map.groupBy(sets, fleetKey);

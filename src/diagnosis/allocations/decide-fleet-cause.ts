@@ -39,7 +39,7 @@ export interface Hosts {
 }
 
 /** Findings with the same `subject` and reason are one cause. */
-export type Finding = Pick<Cause, "reason" | "message" | "advice" | "command"> & { readonly subject: string };
+export type Finding = Pick<Cause, "reason" | "title" | "message" | "advice" | "command"> & { readonly subject: string };
 
 /** One finding for one fleet, or for none. */
 export interface Symptom {
@@ -253,6 +253,12 @@ export function autoscalerLimit({
     command: max ? `scale fleetautoscaler ${argumentsOf(autoscaler)} --max-replicas ${2 * max}` : describe,
     ...(runsOneGame(fleet, size) && oneGameAdvice(fleet)),
   };
+}
+
+/** For refusals that nothing shows an empty buffer for. The reports have no causes, and only the fleet's present state is known. */
+export function unexplained(finding: Finding, { fleet, allocatable, inUse }: FleetFacts): Finding {
+  const message = `Fleet ${nameOf(fleet)} had no server for these calls. It may have run out, or a drain or a failed release may have ended since. It now has ${allocatable.length} Ready and ${inUse} in use.`;
+  return { ...finding, title: "No server", message };
 }
 
 /** For a fleet that nothing keeps from growing. `waiting` requests need a server now. */

@@ -1,5 +1,6 @@
 /** Adds up the reports of all allocating processes, and finds the fleet that each group of requests was for. */
 import { featureGates } from "#api/agones/feature-gates.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type AllocationDemand, EXPIRES_LABEL, type ExpiringCredential } from "#api/allocation/coordination.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
@@ -104,6 +105,11 @@ export function decideFleet({ fleet, selectors }: Requests, fleets: readonly Fle
   }
   return undefined;
 }
+
+/** True if the requests are in the namespace, and could be for the fleet. An empty namespace or no fleet stands for any. */
+export const isAbout = ({ selectors = [], ...requests }: Requests, namespace: string, fleet?: Fleet): boolean =>
+  (!namespace || requests.namespace === namespace) &&
+  (!fleet || requests.fleet === fleet.metadata.name || matchesAny(selectors.map(forNewServer), [newServer(fleet)]));
 
 /** True if a server without a fleet has the labels that the requests select. */
 export const selectsStandalone = ({ selectors = [] }: Requests, servers: readonly GameServer[]): boolean =>

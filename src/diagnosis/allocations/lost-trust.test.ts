@@ -50,10 +50,10 @@ async function statusOf(objects: Record<string, object>, scene: Partial<ClusterO
     ...{ nodes: [], sets: [], autoscalers: [], policies: [], healthReports: [], demands: [] },
     fleets: [fleetOf("arena", 1)],
     servers: [serverOf("a", {}, { "agones.dev/fleet": "arena" })],
-    lostTrust: await readLostTrust({ get } as Pick<Reader, "get">),
     ...scene,
   };
-  return decideAllocationStatus(snapshotOf(cluster, false, NOW));
+  const { lostTrust } = await readLostTrust({ get } as Pick<Reader, "get">);
+  return decideAllocationStatus({ ...snapshotOf(cluster, false, NOW), lostTrust });
 }
 
 const rejectedServers = {

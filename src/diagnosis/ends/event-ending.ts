@@ -1,12 +1,10 @@
 /** Tells from a game server's Events how it ended, for one that has no record. */
 import type { Event } from "#api/core/event.ts";
-import { END_REASONS, type EndReason, STOP_FAILURES } from "#api/endings/end-reason.ts";
+import { type EndReason, STOP_FAILURES } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
+import { knownReason } from "./describe-end.ts";
 
 type Note = Pick<Event, "reason" | "message">;
-
-export const knownReason = (text: string | undefined): EndReason | undefined =>
-  Object.hasOwn(END_REASONS, text ?? "") ? (text as EndReason) : undefined;
 
 /** The first rule that an event meets decides, because what follows an ending, such as the deletion, is not its cause. */
 const RULES: readonly ((note: Note) => string | false | undefined)[] = [

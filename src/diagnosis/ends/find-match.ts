@@ -5,15 +5,17 @@ import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { order } from "#api/meta/object-order.ts";
 import { oneLine } from "#api/meta/printable.ts";
-import { isUnavailable, unlessNotFound } from "#api/meta/status.ts";
+import { isForbidden, isUnavailable, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
-import { serverUidOf } from "#rules/match/describe.ts";
+import { describeMatch, serverUidOf } from "#rules/match/describe.ts";
 import { MATCH_LABEL, matchLabelOf } from "#rules/match/names.ts";
+import { isInMatch } from "#rules/match/read.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { recordedEndings, type Source } from "../source.ts";
+import { optional, recordedEndings, type Source } from "../source.ts";
+import { decideMatchEnd, type MatchEnd, timeText } from "./decide-match-end.ts";
 
 export interface MatchName {
   readonly namespace: string;
@@ -25,17 +27,14 @@ export interface MatchName {
 interface Trace {
   readonly state: string;
   readonly gameServerName: string;
-  /** Only the server's UID, if nothing but a record is left. */
+  /** Only the server's UID, if nothing but a record of an earlier release is left. */
   readonly matchUid: string;
   readonly fleet?: string | undefined;
   readonly region?: string | undefined;
   readonly startedAt?: string | undefined;
-  readonly endedAt?: string | undefined;
-  readonly endReason?: string | undefined;
-  readonly endedBy?: string | undefined;
 }
 
-export interface FoundMatch extends Trace {
+export interface FoundMatch extends Trace, MatchEnd {
   readonly namespace: string;
   readonly matchId: string;
   readonly run?: number | undefined;
@@ -48,19 +47,18 @@ export interface FoundMatch extends Trace {
 /** Throws `StadionError` if there is no trace of the match. */
 export async function findMatch(source: Source, { namespace, matchId, fleet }: MatchName): Promise<FoundMatch> {
   const label = matchLabelOf(matchId);
-  const request = { namespace, matchId, fleet };
-  const [current, records, allLogged] = await Promise.all([
-    callMatches(source.transport, "getMatch", request, source.signal).then(
-      (match) => match as unknown as Trace,
-      (error: unknown) => withoutService(source, error),
-    ),
+  const [answer, records, allLogged] = await Promise.all([
+    askService(source, { namespace, matchId, fleet }),
     recordedEndings(source, namespace),
     loggedMatches(source),
   ]);
-  const logged = allLogged.filter((each) => each.namespace === namespace && each.matchLabels.includes(label));
+  const current = answer === "unavailable" ? undefined : answer;
+  const running = answer === "unavailable" ? await hostedMatches(source, namespace, label) : [];
+  const logged = [...running, ...allLogged].filter(
+    (each) => each.namespace === namespace && each.matchLabels.includes(label),
+  );
   const endings = records.map(({ ending }) => ending);
-  // An idle server keeps the label of its last match.
-  const failures = endings.filter(({ labels, inMatch }) => inMatch && labels?.[MATCH_LABEL] === label);
+  const failures = endings.filter((each) => isOfMatch(each, label));
   const traces = [...logged.map(traceOfLog), ...failures.map(traceOfRecord)]
     .filter((each) => !fleet || each.fleet === fleet)
     .sort((a, b) => order(b.startedAt ?? "", a.startedAt ?? ""));
@@ -69,8 +67,11 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
   const other = traces.find((each) => each.fleet && trace.fleet && each.fleet !== trace.fleet);
   if (other)
     source.warn(`this is the match of fleet ${trace.fleet}. For another with this ID, add --fleet ${other.fleet}`);
-  const { state, gameServerName, matchUid, startedAt } = trace;
-  const ending = state === "Ended" ? endings.find((each) => isEndOf(trace, label, each)) : undefined;
+  const { gameServerName, matchUid, startedAt } = trace;
+  const ending =
+    trace === current && trace.state !== "Ended" ? undefined : endings.find((each) => isEndOf(trace, label, each));
+  const state = ending ? "Ended" : trace.state;
+  const log = logged.find((each) => each.matchUid === matchUid);
   return {
     namespace,
     matchId,
@@ -79,16 +80,45 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
     gameServerName,
     fleet: trace.fleet || undefined,
     region: trace.region || undefined,
-    run: logged.find((each) => each.matchUid === matchUid)?.run ?? ending?.run,
+    run: log?.run ?? ending?.run,
     startedAt: startedAt || undefined,
-    endedAt: ending?.inMatch ? ending.endedAt : trace.endedAt || undefined,
-    endReason: ending?.inMatch ? ending.reason : trace.endReason || undefined,
-    endedBy: trace.endedBy || undefined,
+    ...(state === "Ended" && decideMatchEnd({ answer: current, ending, seen: log?.end })),
+    ...(ending?.inMatch && { endReason: ending.reason }),
     ending: ending && { ...ending, output: ending.onlyMatch ? ending.output : undefined },
     otherFailures: failures
       .filter((each) => each !== ending && (each.fleetName ?? "") === (trace.fleet ?? ""))
       .map(({ output: _, ...facts }) => facts),
   };
+}
+
+/** An idle server keeps the label of its last match. */
+const isOfMatch = ({ labels, inMatch }: Ending, label: string): boolean => inMatch && labels?.[MATCH_LABEL] === label;
+
+/** The latest recorded end of a match with this ID. A later match may have had the ID too, and left no record. */
+export async function lastRecordOf(
+  source: Source,
+  { namespace, matchId, fleet }: MatchName,
+): Promise<Ending | undefined> {
+  const endings = (await recordedEndings(source, namespace)).map(({ ending }) => ending);
+  return endings.find((each) => isOfMatch(each, matchLabelOf(matchId)) && (!fleet || each.fleetName === fleet));
+}
+
+/** The end of the match in which a server ended. Undefined if nothing names that match. */
+export async function lastMatchEnd(
+  source: Source,
+  { namespace, name, uid }: { readonly namespace: string; readonly name: string; readonly uid: string | undefined },
+  ending: Ending | undefined,
+): Promise<MatchEnd | undefined> {
+  const log = (await loggedMatches(source))
+    .filter((each) => serverUidOf(each.matchUid) === uid)
+    .sort((a, b) => (b.startedAt ?? 0) - (a.startedAt ?? 0))[0];
+  const matchUid = ending ? ending.matchUid : log?.matchUid;
+  if (!matchUid) return undefined;
+  const found = await askService({ ...source, warn: () => {} }, { namespace, gameServerName: name, matchUid });
+  const answer = found !== "unavailable" && found?.state === "Ended" ? found : undefined;
+  // The server went on after that match, and ended in one without an ID.
+  if (!ending && answer?.stopResult === "None") return undefined;
+  return decideMatchEnd({ answer, ending, seen: log?.matchUid === matchUid ? log.end : undefined });
 }
 
 /** Both start times are copies of one annotation. A reused server's failed stop is recorded after its match. */
@@ -98,9 +128,25 @@ const isEndOf = ({ matchUid, startedAt }: Trace, label: string, ending: Ending):
     ? ending.matchStartedAt === startedAt
     : ending.stopFailure !== undefined && ending.lastState === "Scheduled" && ending.labels?.[MATCH_LABEL] === label);
 
-function withoutService({ warn }: Source, error: unknown): undefined {
-  if (isUnavailable(error)) warn(`the ID may have a later match: ${oneLine(messageOf(error))}`);
-  else if (errorInfoIn(error)?.reason !== "MATCH_NOT_FOUND") throw error;
+/** Undefined if the service knows no such match. It is unavailable while it is down, without permission, and on Agones. */
+async function askService(
+  { transport, signal, warn }: Source,
+  request: { readonly namespace: string } & Partial<MatchName & Pick<Trace, "gameServerName" | "matchUid">>,
+): Promise<(Trace & MatchEnd) | "unavailable" | undefined> {
+  try {
+    return (await callMatches(transport, "getMatch", request, signal)) as unknown as Trace & MatchEnd;
+  } catch (error) {
+    if (errorInfoIn(error)?.reason === "MATCH_NOT_FOUND") return undefined;
+    if (!isUnavailable(error) && !isForbidden(error) && !(error instanceof StadionError)) throw error;
+    warn(`the match service was not checked, so the ID may have a later match: ${oneLine(messageOf(error))}`);
+    return "unavailable";
+  }
+}
+
+/** The running matches whose latest ID has this label. */
+async function hostedMatches(source: Source, namespace: string, label: string): Promise<LoggedMatch[]> {
+  const list = source.client.list(GAMESERVERS, { namespace, labelSelector: `${MATCH_LABEL}=${label}` });
+  return (await optional(source, "GameServers", list)).filter(isInMatch).map(describeMatch);
 }
 
 async function loggedMatches({ agent, warn }: Source): Promise<readonly LoggedMatch[]> {
@@ -111,21 +157,16 @@ async function loggedMatches({ agent, warn }: Source): Promise<readonly LoggedMa
   });
 }
 
-const timeOf = (ms: number | undefined): string | undefined => (ms ? new Date(ms).toISOString() : undefined);
-
-const traceOfLog = ({ end, ...match }: LoggedMatch): Trace => ({
+const traceOfLog = (match: LoggedMatch): Trace => ({
   ...match,
-  state: end ? "Ended" : "Running",
-  startedAt: timeOf(match.startedAt),
-  endedAt: timeOf(end?.time),
-  endReason: end?.reason,
-  endedBy: end?.endedBy,
+  state: match.end ? "Ended" : "Running",
+  startedAt: timeText(match.startedAt),
 });
 
-const traceOfRecord = ({ gameServerName, gameServerUID, fleetName, matchStartedAt }: Ending): Trace => ({
+const traceOfRecord = ({ gameServerName, gameServerUID, matchUid, fleetName, matchStartedAt }: Ending): Trace => ({
   state: "Ended",
   gameServerName,
-  matchUid: gameServerUID,
+  matchUid: matchUid ?? gameServerUID,
   fleet: fleetName,
   startedAt: matchStartedAt,
 });

@@ -3,8 +3,8 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { StopFailure } from "#api/core/container-exit.ts";
 import { STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
-import type { Ending } from "#api/endings/record.ts";
 import { loadAdviceFor, parameterAdvice } from "../allocations/decide-match-cause.ts";
+import { type Cause, mayHideCrash } from "../ends/describe-end.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
@@ -58,6 +58,9 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
 
 const HIDDEN_CRASH = `${BY_STOP_FAILURE.Crashed} Shutdown() gives the match the outcome Completed, so after a crash, the game and its start script must exit with an error without calling it.`;
 
+const STOPPED_BY_SIGNAL =
+  "Check the game's save. A Java game exits like this after it has saved, but a game without a signal handler has not. Make it save and exit with 0, or stop it in its own way, with --stop-command, --stop-signal or a preStop hook.";
+
 const EXITED_EARLY =
   'The command exited with code 0 before the game was Ready, so read its output for the cause. A start script can hide a failure, as a pipe does without "set -o pipefail". It must also wait for the game.';
 /** After this long, a game may instead have been stopped for its missing health pings. */
@@ -71,13 +74,7 @@ const BESIDES_PARAMETERS: Partial<Record<EndReason, string>> = {
   MaxLoadSeconds: "If it only loads slowly, raise launch.maxLoadSeconds.",
 };
 
-type Failure = Pick<Ending, "reason"> & Partial<Ending>;
-
-/** A start script or an error handler may call `Shutdown()` after a crash. That looks the same as a crash while stopping. */
-export const mayHideCrash = ({ reason, inMatch, stopFailure }: Failure): boolean =>
-  reason === "Completed" && inMatch === true && stopFailure === "Crashed";
-
-export function adviceFor(failure: Failure, fleet?: Fleet): string | undefined {
+export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   const { reason, inMatch, signal, stopFailure, parameters, exitCode, stateSeconds } = failure;
   if (mayHideCrash(failure)) return HIDDEN_CRASH;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
@@ -87,6 +84,6 @@ export function adviceFor(failure: Failure, fleet?: Fleet): string | undefined {
       : `${EXITED_EARLY} ${BY_REASON.NeverReady}`;
   if (parameters && BESIDES_PARAMETERS[reason]) return `${parameterAdvice(parameters)}. ${BESIDES_PARAMETERS[reason]}`;
   if (reason === "LoadTimeout") return `${loadAdviceFor(fleet)}.`;
-  if (reason !== "Crashed") return BY_REASON[reason];
+  if (reason !== "Crashed") return BY_REASON[reason] ?? (failure.stopExitCode ? STOPPED_BY_SIGNAL : undefined);
   return BY_SIGNAL.get(signal) ?? (inMatch === false ? CRASHED_IDLE : BY_REASON.Crashed);
 }

@@ -1,14 +1,13 @@
 /** Gathers what the cluster knows about a match. The result is the JSON output of `stadion why --match-id`. */
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Reader } from "#kube/client.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
 import { isLatestMatch } from "../ends/decide-host.ts";
-import { knownReason } from "../ends/event-ending.ts";
+import { causeOfMatch, describeMatchEnd } from "../ends/describe-end.ts";
 import { type FoundMatch, serverOf } from "../ends/find-match.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
-import { describeCause, describeDrain, type Explanation } from "./explain.ts";
+import { describeDrain, type Explanation } from "./explain.ts";
 import { explainedBy, explainLimit } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
@@ -25,22 +24,24 @@ export interface MatchExplanation extends Explanation, FoundMatch {
 export type MatchOutput = Pick<MatchExplanation, "hasLog" | "output" | "logProblem">;
 
 export async function explainMatch(source: Source, match: FoundMatch, log: MatchOutput): Promise<MatchExplanation> {
-  const { namespace, matchId, ending } = match;
+  const { namespace, matchId, state, ending } = match;
   const server = await serverOf(source.client, match);
   const host = server && isLatestMatch(server, match.matchUid) ? server : undefined;
-  const reason = knownReason(match.endReason);
-  const cause = reason && { ...ending, reason, inMatch: reason !== "MatchEnded" };
+  const cause = state === "Ended" ? causeOfMatch(match, ending) : undefined;
   const remedy = ending && (await serverRemedy(source.client, namespace, ending));
   const found: MatchExplanation = {
     kind: "Match",
     name: matchId,
-    summary: cause && (ending || reason !== "MatchEnded") ? describeCause(cause) : describeState(match, host),
+    summary:
+      state === "Ended"
+        ? describeMatchEnd(match, ending)
+        : `It is ${state.toLowerCase()}${host ? describeDrain(host) : ""}`,
     ...match,
     run: match.run ?? (host?.spec.reuse && runOf(host)),
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
     ...remedy,
     replaced: host && describeReplaced([host]),
-    advice: remedy && (remedy.badNodes || ending?.reason === reason) ? remedy.advice : cause && adviceFor(cause),
+    advice: remedy && (remedy.badNodes || ending?.reason === cause?.reason) ? remedy.advice : cause && adviceFor(cause),
     ...((await wasUnplayed(source.client, match)) && UNPLAYED),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
@@ -54,11 +55,4 @@ async function wasUnplayed(client: Reader, match: FoundMatch): Promise<boolean> 
   if (endReason !== "Completed" || ending) return false;
   const events = await serverEvents(client, namespace, `involvedObject.name=${gameServerName}`);
   return allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt));
-}
-
-function describeState({ state, endReason, endedBy }: FoundMatch, host: GameServer | undefined): string {
-  if (state !== "Ended") return `It is ${state.toLowerCase()}${host ? describeDrain(host) : ""}`;
-  if (endReason === "MatchEnded") return `It was ended by ${endedBy ?? "a backend"}`;
-  if (endReason === "Replaced") return "A caller asked for another server, and none is running";
-  return endReason === "Unhealthy" ? "Its server failed, and has no record" : "It has ended, and nothing shows why";
 }

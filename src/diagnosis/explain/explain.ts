@@ -1,12 +1,12 @@
-/** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
+/** Gathers what the cluster knows about a game server. The result is the JSON output of `stadion why`. */
 
-import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
+import { ERROR_MESSAGE_ANNOTATION, GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, PODS } from "#api/core/resources.ts";
-import { describeFailedStop, END_REASONS, type EndReason, storedEndReason } from "#api/endings/end-reason.ts";
+import { END_REASONS, type EndReason, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
@@ -16,17 +16,18 @@ import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
+import type { MatchEnd } from "../ends/decide-match-end.ts";
+import { describeCause, knownReason } from "../ends/describe-end.ts";
 import { isLogOf } from "../ends/ended-servers.ts";
-import { endingOfEvents, failedStopIn, knownReason } from "../ends/event-ending.ts";
-import { findFixedPort } from "../host/fixed-port.ts";
+import { endingOfEvents, failedStopIn } from "../ends/event-ending.ts";
+import { lastMatchEnd } from "../ends/find-match.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
-import { adviceFor, mayHideCrash } from "./advice.ts";
-import { explainFleetState, type FleetState } from "./fleet-state.ts";
+import { adviceFor } from "./advice.ts";
 import { describeLaunch } from "./launch.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
-import { fleetRemedy, type Remedy, serverRemedy } from "./remedy.ts";
+import { type Remedy, serverRemedy } from "./remedy.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
-import { type Warnings, warningsIn, warningsOfFleet } from "./warnings.ts";
+import { type Warnings, warningsIn } from "./warnings.ts";
 
 export interface TimelineEntry {
   readonly time: string;
@@ -52,18 +53,10 @@ export interface ServerExplanation extends Explanation {
   /** These stand in for `ending` if there is no record. */
   readonly reason?: EndReason | undefined;
   readonly endedAt?: string | undefined;
+  /** The end of the match in which it ended. */
+  readonly match?: MatchEnd | undefined;
   /** Whether it has ended and `stadion logs` can print its log. */
   readonly hasLog: boolean;
-}
-
-export interface FleetExplanation extends Explanation, FleetState {
-  readonly kind: "Fleet";
-  /** The current one. */
-  readonly revision?: number | undefined;
-  /** Failures during a match first, then the newest first. */
-  readonly failures: readonly Ending[];
-  /** What to change, if the current revision's game listens on a port that the local cluster does not forward to. */
-  readonly fixedPort?: string | undefined;
 }
 
 /** Undefined if there is no trace of the server. A name can be used again: without `wantedUid`, this explains its latest server. */
@@ -107,16 +100,24 @@ export async function explainServer(
     ...warningsIn(events),
     hasLog: tail !== undefined,
   } as const;
+  const inMatch = ending ? ending.inMatch : log?.kind === "match" || log?.kind === "failedMatch";
+  const match = inMatch ? await lastMatchEnd(source, { namespace, name, uid }, ending) : undefined;
   if (ending)
     return {
       ...known,
       summary: describeCause(ending),
       ...explainedBy(await serverRemedy(client, namespace, ending), explainLimit(ending, known.output)),
       ending,
+      match,
     };
   if (!server) {
-    const unrecorded = describeUnrecorded(events, log);
-    return { ...known, ...unrecorded, ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, known.output) };
+    const unrecorded = describeUnrecorded(events, log, match);
+    return {
+      ...known,
+      ...unrecorded,
+      match,
+      ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, known.output),
+    };
   }
   const problem = await queryProblem(source, server);
   if (problem) return { ...known, summary: `It is ${known.state}: ${problem}` };
@@ -150,9 +151,10 @@ function timelineOf(
 function describeUnrecorded(
   events: readonly Event[],
   log: AgentEndedPod | undefined,
+  match: MatchEnd | undefined,
 ): Pick<ServerExplanation, "summary" | "advice" | "reason" | "endedAt"> {
   const fromEvents = endingOfEvents(events);
-  const reason = knownReason(log?.reason) ?? fromEvents.reason;
+  const reason = knownReason(match?.endReason) ?? knownReason(log?.reason) ?? fromEvents.reason;
   const endedAt = log?.endedAt === undefined ? undefined : new Date(log.endedAt).toISOString();
   if (!reason) {
     if (fromEvents.problem) return { endedAt, summary: `It became Unhealthy: ${fromEvents.problem}` };
@@ -164,8 +166,13 @@ function describeUnrecorded(
   const allocatedAt = lastTimeOf(events, "Allocated");
   if (reason === "Completed" && inMatch && !stop && allocatedAt > 0 && allSeatsExpired(events, allocatedAt))
     return { endedAt, reason, ...UNPLAYED };
-  const cause = { reason, inMatch, ...stop };
-  return { endedAt, reason, summary: describeCause(cause), advice: adviceFor(stop ? cause : { reason }) };
+  const cause = { reason, inMatch, stopFailure: match?.stopFailure, stopExitCode: match?.stopExitCode, ...stop };
+  return {
+    endedAt,
+    reason,
+    summary: describeCause(cause),
+    advice: adviceFor(stop || cause.stopExitCode ? cause : { reason }),
+  };
 }
 
 /** 0 if no event has that reason. */
@@ -191,68 +198,6 @@ async function explainRecord(source: Source, namespace: string, name: string): P
   );
   return record && explainServer(source, namespace, server, record.ending.gameServerUID);
 }
-
-/** Undefined if the fleet neither exists nor has records. */
-export async function explainFleet(
-  source: Source,
-  namespace: string,
-  name: string,
-): Promise<FleetExplanation | undefined> {
-  const { client } = source;
-  const [fleet, endings] = await Promise.all([
-    unlessNotFound(client.get(FLEETS, namespace, name)),
-    recordedEndings(source, namespace, `${FLEET_LABEL}=${name}`),
-  ]);
-  if (!fleet && endings.length === 0) return undefined;
-  const { readyReplicas = 0, allocatedReplicas = 0 } = fleet?.status ?? {};
-  const failures = endings.map(({ ending }) => ending).sort((a, b) => Number(b.inMatch) - Number(a.inMatch));
-  const summary = fleet
-    ? `${readyReplicas} Ready and ${allocatedReplicas} Allocated of ${fleet.spec.replicas ?? 0} desired`
-    : "The fleet has been deleted";
-  const [first] = failures;
-  // A game that hangs leaves no output in its record.
-  const output =
-    first &&
-    (first.output ?? (await explainServer(source, namespace, first.gameServerName, first.gameServerUID))?.output);
-  const limit = first && explainLimit(first, output);
-  return {
-    kind: "Fleet",
-    name,
-    namespace,
-    summary,
-    ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
-    revision: fleet?.status?.rollout?.revision,
-    failures,
-    ...(fleet && (await warningsOfFleet(client, fleet))),
-    ...explainedBy(
-      await fleetRemedy(client, fleet, failures),
-      limit && { advice: `${limit.summary}. ${limit.advice}` },
-    ),
-    fixedPort: fleet && (await findFixedPort(source, fleet)),
-    output,
-  };
-}
-
-type Cause = Pick<Ending, "reason" | "inMatch" | "exitCode" | "signal" | "stopFailure">;
-
-export function describeCause({ reason, inMatch, exitCode, signal, stopFailure }: Cause): string {
-  const exit = exitCode === undefined ? "" : ` (exit code ${exitCode}${signal ? `, ${signal}` : ""})`;
-  if (mayHideCrash({ reason, inMatch, stopFailure }))
-    return `The game called Shutdown() and then exited with an error${exit}, so it may have crashed during the match`;
-  // A newer controller may know more reasons.
-  const summary = knownReason(reason) ? END_REASONS[reason].summary : reason;
-  const when = inMatch && !WITHOUT_MATCH_CLAUSE.has(reason) ? " during a match" : "";
-  const cause = inMatch && reason === "Completed" ? "The match finished" : summary + when;
-  return `${cause}${describeFailedStop(stopFailure)}${exit}`;
-}
-
-/** Reasons whose summaries already speak of the match, or after which the clause would mislead. */
-const WITHOUT_MATCH_CLAUSE: ReadonlySet<EndReason> = new Set([
-  "MaxAllocatedSeconds",
-  "ClaimTimeout",
-  "Abandoned",
-  "Restored",
-]);
 
 function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanation, "summary" | "advice"> {
   const { state = "new", nodeName } = server.status ?? {};

@@ -1,14 +1,11 @@
 /** What to do about a failure: take a node out, undo a release, delete a replaced server, or look at the game. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
-import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { systemClock } from "#runtime/clock.ts";
 import {
   type BadNode,
@@ -17,6 +14,7 @@ import {
   type NodeVerdict,
   nodeToBlame,
 } from "../allocations/decide-bad-nodes.ts";
+import type { FleetFacts } from "../allocations/decide-fleet-cause.ts";
 import { undoMayHelp } from "../allocations/decide-match-cause.ts";
 import { decideReplaced, type ReplacedServers } from "../allocations/decide-replaced.ts";
 import { adviceFor } from "./advice.ts";
@@ -54,32 +52,15 @@ export async function serverRemedy(client: Reader, namespace: string, ending: En
   return node ? { advice: NODE_ADVICE, badNodes: [node] } : buildRemedy(fleet, [ending]);
 }
 
-/** `failures` are all of the fleet's, the most important first. */
-export async function fleetRemedy(
-  client: Reader,
-  fleet: Fleet | undefined,
-  failures: readonly Ending[],
-): Promise<Remedy> {
-  if (!fleet) return buildRemedy(fleet, failures);
-  const verdict = await judgeNodes(client, fleet, failures);
+/** `failures` are all of the fleet's, the most important first. Without `facts`, the fleet has been deleted. */
+export function fleetRemedy(facts: FleetFacts | undefined, failures: readonly Ending[]): Remedy {
+  if (!facts) return buildRemedy(undefined, failures);
+  const { fleet, nodeVerdict: verdict, allocatable } = facts;
   return {
-    replaced: await findReplaced(client, fleet),
+    replaced: allocatable.length === 0 ? decideReplaced(facts) : undefined,
     ...(nodeToBlame(verdict, verdict.failures) ? { advice: NODE_ADVICE } : buildRemedy(fleet, failures)),
     ...(verdict.bad.length > 0 ? { badNodes: verdict.bad } : { suspectNode: verdict.suspect }),
   };
-}
-
-async function findReplaced(client: Reader, fleet: Fleet): Promise<ReplacedServers | undefined> {
-  if (fleet.status?.readyReplicas || !fleet.status?.allocatedReplicas) return undefined;
-  const { namespace, name } = fleet.metadata;
-  const [all, autoscalers] = await Promise.all([
-    itemsOf(listAll(client, GAMESERVERS, childrenOf(fleet))),
-    itemsOf(listAll(client, FLEETAUTOSCALERS, { namespace })),
-  ]);
-  const servers = all.filter((server) => !isBeingDeleted(server));
-  const own = autoscalers.filter(({ spec }) => spec.fleetName === name);
-  const inUse = servers.filter((server) => !isDeletable(server)).length;
-  return decideReplaced({ fleet, servers, inUse, autoscaler: actingAutoscaler(own, systemClock.now()) });
 }
 
 const buildRemedy = (fleet: Fleet | undefined, endings: readonly Ending[]): Remedy => ({

@@ -4,52 +4,42 @@
  */
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { objectKey } from "#api/meta/object.ts";
-import type { Cause } from "#rules/allocation/allocation-status.ts";
-import { listeningPorts } from "#runtime/listening-ports.ts";
-import type { Source } from "../source.ts";
+import type { AgentContainer } from "#local/agent.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
+import type { ListeningPorts } from "#runtime/listening-ports.ts";
+import { gamePorts } from "./game-ports.ts";
 
 /** The name of this cause for people. JSON output keeps the reason `BrokenBuild`, on which scripts rely. */
 export const FIXED_PORT = "Fixed port";
 
-/** Advice by `namespace/name` of the fleet. */
-export type FixedPorts = ReadonlyMap<string, string>;
-
-/** Returns advice if a game of the fleet's current revision listens on its first container port, and not on its host port. */
-export async function findFixedPort(
-  { client, isLocal, openPorts }: Source,
-  { metadata: { namespace }, status }: Fleet,
-): Promise<string | undefined> {
-  const set = status?.rollout?.gameServerSet;
-  if (!isLocal || !set) return undefined;
-  const { items } = await client.list(GAMESERVERS, { namespace, labelSelector: `${GAMESERVERSET_LABEL}=${set}` });
-  const listening = await listeningPorts();
-  for (const server of items) {
+/** Advice by `namespace/name`, for the fleets whose current revision listens on its first container port, and not on its host port. */
+export async function findFixedPorts(
+  fleets: readonly Fleet[],
+  servers: readonly GameServer[],
+  containers: readonly AgentContainer[],
+  listening: ListeningPorts,
+): Promise<Map<string, string>> {
+  const current = new Map<string, string | undefined>(
+    fleets.map((fleet) => [objectKey(fleet), fleet.status?.rollout?.gameServerSet]),
+  );
+  const found = new Map<string, string>();
+  for (const server of servers) {
+    const [key, set] = [fleetKey(server), server.metadata.labels?.[GAMESERVERSET_LABEL]];
+    if (!set || set !== current.get(key) || found.has(key)) continue;
     const [{ hostPort, containerPort, protocol = "UDP" } = {}] = server.spec.ports ?? [];
     const open = (port: number | undefined): string | undefined =>
       protocolsOf(protocol)
         .map((each) => `${each}/${port}`)
         .find((each) => listening?.has(each));
     const fixed = hostPort && !open(hostPort) && open(containerPort);
-    if (fixed && (await openPorts(server)).includes(fixed))
-      return `The game listens on its containerPort, ${containerPort}, but the local cluster forwards no ports. Make it listen on $(PORT). For a single server, you can instead set "portPolicy: Static" and "hostPort: ${containerPort}".`;
-  }
-  return undefined;
-}
-
-/** Checks the fleets whose build seems broken. */
-export async function findFixedPorts(
-  source: Source,
-  causes: readonly Cause[],
-  fleets: readonly Fleet[],
-): Promise<FixedPorts> {
-  const broken = new Set(causes.flatMap((cause) => (cause.reason === "BrokenBuild" ? cause.fleets : [])));
-  const found = new Map<string, string>();
-  for (const fleet of fleets) {
-    const advice = broken.has(objectKey(fleet)) && (await findFixedPort(source, fleet));
-    if (advice) found.set(objectKey(fleet), advice);
+    if (fixed && (await gamePorts(server, containers)).includes(fixed))
+      found.set(
+        key,
+        `The game listens on its containerPort, ${containerPort}, but the local cluster forwards no ports. Make it listen on $(PORT). For a single server, you can instead set "portPolicy: Static" and "hostPort: ${containerPort}".`,
+      );
   }
   return found;
 }

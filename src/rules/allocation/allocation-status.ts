@@ -35,6 +35,8 @@ export type CauseReason = keyof typeof CAUSE_NAMES;
 
 export type Cause = {
   readonly reason: CauseReason;
+  /** Its name for people, if that differs from the reason's. */
+  readonly title?: string;
   /** It may quote a game's output or a request, so treat it as untrusted text. */
   readonly message: string;
   /** What helps. */
@@ -50,6 +52,8 @@ export type Cause = {
   /** False if it no longer affects players, or only rarely. */
   readonly ongoing: boolean;
 };
+
+export const titleOf = ({ reason, title }: Pick<Cause, "reason" | "title">): string => title ?? CAUSE_NAMES[reason];
 
 /** True if a cause that affects these fleets explains the headline. Any other is a warning. */
 export const explainsState = (fleets: Cause["fleets"], state: AllocationStatus["state"]): boolean =>
@@ -95,3 +99,12 @@ export type AllocationStatus = RequestTotals & {
   /** Those with the most refused and waiting requests first. */
   readonly fleets: readonly FleetRequests[];
 };
+
+/** The title of a fleet's cause, if it has one. */
+export function causeTitleOf(
+  { causes }: Pick<AllocationStatus, "causes">,
+  { namespace, name }: Pick<FleetRequests, "namespace" | "name">,
+): string | undefined {
+  const cause = causes.find(({ ongoing, fleets }) => ongoing && fleets.includes(`${namespace}/${name}`));
+  return cause && titleOf(cause);
+}

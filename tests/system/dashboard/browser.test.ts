@@ -227,7 +227,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await cluster.server(match, "Allocated");
     await page.getByLabel("End the match").check();
     await button(page, "Delete server").click();
-    await sees("Deleted while Allocated");
+    await sees("The GameServer or its owner was deleted");
 
     await link(page, "arena").click();
     await button(page, "Delete").click();

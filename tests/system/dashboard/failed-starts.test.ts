@@ -105,9 +105,10 @@ test.each<[StartProblem, PodStatus]>([
   [NO_IMAGE, waiting("ErrImagePull")],
   [{ reason: "StartsFail", detail: "container game is waiting: CrashLoopBackOff" }, waiting("CrashLoopBackOff")],
 ])("Agones reports nothing, so the Pod shows %j", async (problem, podStatus) => {
-  const { expectWhy, expectFrame } = await brokenFleet({ replicas: 1 }, podStatus);
+  const { run, expectWhy, expectFrame } = await brokenFleet({ replicas: 1 }, podStatus);
   await expectWhy(problem);
-  const items = [{ title: "Servers do not start", cause: expect.stringContaining(problem.detail) }];
+  expect(await run("status")).toContain(problem.detail);
+  const items = [{ reason: "ServersDoNotStart", message: expect.stringContaining(problem.detail) }];
   await expectFrame("view=overview", { view: { problems: { items } } });
 });
 

@@ -67,7 +67,7 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   expect(await page.evaluate(repeat, request.postData())).toBe(409);
 
   await link(page, "Matches").click();
-  await shows(main, /nextRunning.*<b>eu:ranked\/1<\/b>MatchEnded.*earlierMatchEnded/);
+  await shows(main, /nextRunning.*<b>eu:ranked\/1<\/b>Completed.*earlierCompleted/);
   expect(await page.locator('td[data-title="Run"]').allTextContents()).toEqual(["3", "2", "1"]);
   expect(await accessibilityViolations(page)).toEqual([]);
   // A long name must not push the button out of view.
@@ -79,7 +79,7 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   }
   // The game exits without a reply.
   void askUdp(next, "CRASH").catch(() => {});
-  await shows(main, /3 ended.*nextCrashed.*MatchEnded.*MatchEnded/);
+  await shows(main, /3 ended.*nextFailed.*Completed.*Completed/);
 
   await link(page, "next").click();
   await shows(region(page, "Log"), "Listening on UDP");
@@ -88,7 +88,7 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   await link(page, ID).click();
   await shows(region(page, "Details"), ID);
   await shows(region(page, "Log"), "Received signal");
-  expect((await main.textContent())?.match(/Listening on UDP|Crashed/g)).toEqual(["Listening on UDP"]);
+  expect((await main.textContent())?.match(/Listening on UDP|crashed/g)).toEqual(["Listening on UDP"]);
   expect(await accessibilityViolations(page)).toEqual([]);
 
   await link(page, "Servers").click();

@@ -11,9 +11,10 @@ import { createControllerInformers } from "#controllers/informers.ts";
 import { ClusterCache } from "#dashboard/cluster-cache.ts";
 import { endedServer } from "#dashboard/endings.ts";
 import { History, SAMPLE_MS } from "#dashboard/history.ts";
-import { MAX_ENDED } from "#dashboard/protocol.ts";
+import { MAX_ENDED } from "#diagnosis/ends/observed-matches.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Client } from "#kube/client.ts";
+import type { Transport } from "#kube/transport/transport.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
@@ -32,6 +33,7 @@ function scriptedCluster(forbidden: readonly object[] = []) {
       if (forbidden.includes(type)) throw statusError("Forbidden", "no");
       return { metadata: { resourceVersion: "1" }, items: type === NODES ? [NODE] : [] };
     },
+    get: () => Promise.reject(statusError("NotFound", "no")),
     watch: async ({ plural }: ResourceType<KubeObject>) => on(changes, plural, stop),
   } as unknown as Client;
   const send = async (all: readonly Change[]): Promise<void> => {
@@ -44,9 +46,17 @@ function scriptedCluster(forbidden: readonly object[] = []) {
   return { client, clock, send, signal: stop.signal };
 }
 
+/** As on Agones, there is no match service. */
+const transport = { exchange: () => Promise.reject(statusError("NotFound", "no")) } as unknown as Transport;
+
+function shownEnd({ ends }: ClusterCache) {
+  const end = ends.serverEnd("s");
+  return end && endedServer(end);
+}
+
 async function inDashboard(changes: readonly Change[], forbidden?: readonly object[]): Promise<ClusterCache> {
   const { client, clock, send } = scriptedCluster(forbidden);
-  const cache = new ClusterCache(client, clock);
+  const cache = new ClusterCache({ client, transport }, clock);
   onTestFinished(() => cache.stop());
   await send(changes);
   return cache;
@@ -122,7 +132,7 @@ test.each<[string, number, Change[]]>([
     const failed = (reason !== "Completed" && reason !== "Deleted") || !!ending?.stopFailure;
     const later = (type: object): Change[] => changes.slice(2).filter(([resource]) => resource === type);
     for (const order of interleavings(later(GAMESERVERS), later(PODS))) {
-      const shown = endedServer(await inDashboard([...changes.slice(0, 2), ...order]), "s");
+      const shown = shownEnd(await inDashboard([...changes.slice(0, 2), ...order]));
       const delivered = order.map(([, , { metadata }]) => metadata.resourceVersion).join(" ");
       expect(shown, delivered).toMatchObject({ output, ending: { reason, exitCode, failed, inMatch: true } });
     }
@@ -134,7 +144,23 @@ test.each([
   ["nodes and Pods", [NODES, PODS], "Unhealthy"],
 ])("without permission to read %s, a crash is not blamed on them, and shows at once", async (_, forbidden, reason) => {
   const cache = await inDashboard(history(...RUNNING, ...CRASH), forbidden);
-  expect(endedServer(cache, "s")?.ending).toMatchObject({ reason, failed: true, inMatch: true });
+  expect(shownEnd(cache)?.ending).toMatchObject({ reason, failed: true, inMatch: true });
+});
+
+test("on Agones, a match's outcome comes from the watch, and is Unknown after a gap in it", async () => {
+  const matchAfter = async (...changes: Change[]) =>
+    (await inDashboard(history(...RUNNING, ...changes))).ends.endedMatches("");
+  const end = (outcome: string, endCause: string) => ({ outcome, endCause, endedAtExact: false });
+  expect(await matchAfter(...CRASH)).toMatchObject([{ end: end("Failed", "Crashed"), hasFailed: true }]);
+  expect(await matchAfter(pod("MODIFIED", exited(0)), server("MODIFIED", "Unhealthy"))).toMatchObject([
+    { end: end("Completed", "Completed"), hasFailed: false },
+  ]);
+  expect(await matchAfter(server("MODIFIED", "Shutdown"), ...cleanUp(137))).toMatchObject([
+    { end: { ...end("Completed", "Completed"), stopResult: "Failed", stopFailure: "Killed" }, hasFailed: false },
+  ]);
+  expect(await matchAfter(server("DELETED", "Allocated"))).toMatchObject([
+    { end: end("Unknown", "Unknown"), hasFailed: false },
+  ]);
 });
 
 test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash loop evict a failed match", async () => {
@@ -147,10 +173,10 @@ test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash l
     ...runThrough(`routine-${index}`, "Allocated", "Shutdown"),
     ...runThrough(`loop-${index}`, "Scheduled", "Unhealthy"),
   ]);
-  const { lifecycles } = await inDashboard(history(...runThrough("match", "Allocated", "Unhealthy"), ...others.flat()));
-  expect(lifecycles.gone).toHaveLength(MAX_ENDED);
+  const { ends } = await inDashboard(history(...runThrough("match", "Allocated", "Unhealthy"), ...others.flat()));
+  expect(ends.servers.gone).toHaveLength(MAX_ENDED);
   const uids = ["match", "routine-0", "loop-0", "routine-499", "loop-499"];
-  expect(uids.filter((uid) => lifecycles.get(uid))).toEqual(["match", "routine-499", "loop-499"]);
+  expect(uids.filter((uid) => ends.servers.get(uid))).toEqual(["match", "routine-499", "loop-499"]);
 });
 
 test("an ending names its revision after the rollout has moved on", async () => {
@@ -175,7 +201,7 @@ test("a claim timeout is given as the reason, even if its event arrives after th
     "ADDED",
     event as never,
   ]);
-  expect(endedServer(await inDashboard(changes), "s")?.ending.reason).toBe("ClaimTimeout");
+  expect(shownEnd(await inDashboard(changes))?.ending.reason).toBe("ClaimTimeout");
 });
 
 test("the allocation rate counts each change of last-allocated but no other update, and is undefined during an outage", () => {

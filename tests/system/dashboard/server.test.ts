@@ -170,7 +170,7 @@ test("pages long lists, groups similar problems and keeps 64-bit counters exact"
   await expectFrame("view=servers&page=9", { view: { servers: { total: 60, offset: 50, number: 2 } } });
   await expectFrame("view=servers&namespace=other", { view: { servers: { total: 0 } } });
   const { view } = await expectFrame("view=fleet&namespace=default&name=arena", {
-    view: { problems: { items: [{ title: "Server has failed", similar: 59 }, { title: "No Ready servers" }] } },
+    view: { problems: { items: [{ reason: "ServerFailed", similar: 59 }] } },
   });
   expect(view.type === "fleet" && view.nodes.items.map(({ counts }) => counts.Failed)).toEqual([
     41,

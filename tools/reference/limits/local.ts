@@ -18,13 +18,14 @@ import * as agent from "#cluster/node/agent.ts";
 import * as endedLogs from "#cluster/node/logs/ended-logs.ts";
 import * as node from "#cluster/node/node-registration.ts";
 import * as objects from "#cluster/store/objects.ts";
+import * as overview from "#dashboard/allocation-status.ts";
 import * as cache from "#dashboard/cluster-cache.ts";
 import * as clusters from "#dashboard/clusters.ts";
 import * as history from "#dashboard/history.ts";
-import * as lifecycles from "#dashboard/lifecycles.ts";
-import * as overview from "#dashboard/problems.ts";
 import * as views from "#dashboard/protocol.ts";
 import * as dashboard from "#dashboard/server.ts";
+import * as timelines from "#dashboard/timelines.ts";
+import * as ended from "#diagnosis/ends/observed-matches.ts";
 import * as archive from "#local/backup/archive.ts";
 import * as folder from "#local/data-folder.ts";
 import * as body from "#net/http/read-body.ts";
@@ -103,9 +104,9 @@ export const LOCAL_LIMITS: LimitTables = {
   ],
   dashboard: [
     ["Charts", `The last ${time(history.VISIBLE_SAMPLES * history.SAMPLE_MS)}`],
-    ["Ended servers", `All records, and ${count(views.MAX_ENDED)} servers that ended while it ran`],
-    ["Ended matches", `All records, ${count(views.MAX_ENDED)} that failed and ${count(views.MAX_ENDED)} others`],
-    ["A timeline", `The last ${count(lifecycles.MAX_TRANSITIONS)} entries`],
+    ["Ended servers", `All records, and ${count(ended.MAX_ENDED)} servers that ended while it ran`],
+    ["Ended matches", `All records, ${count(ended.MAX_ENDED)} that failed and ${count(ended.MAX_ENDED)} others`],
+    ["A timeline", `The last ${count(timelines.MAX_TRANSITIONS)} entries`],
     ["A log", `The last ${count(views.MAX_LOG_LINES)} lines`],
     ["A template diff", `${count(views.MAX_DIFF_LINES)} lines`],
     ["The overview", `${count(overview.MAX_PROBLEMS)} problems, ${count(clusters.MAX_CLUSTERS)} clusters`],

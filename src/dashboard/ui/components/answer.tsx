@@ -1,6 +1,6 @@
 /** Whether players are getting matches, the cause if they are not, and the recent requests of each fleet. */
 import type { VNode } from "preact";
-import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
+import { titleOf } from "#rules/allocation/allocation-status.ts";
 import type { Answer, Frame, RequestRow } from "../../protocol.ts";
 import { formatNumber, plural } from "../format.ts";
 import { fleetHref } from "../route.ts";
@@ -67,13 +67,13 @@ function Causes({ answer: { causes }, frame: { commandPrefix } }: Props): VNode 
   return (
     <div class="body measure">
       <h3>
-        {!main.ongoing ? "Earlier" : main.affectsFleets ? "Cause" : "Warning"}: {CAUSE_NAMES[main.reason]}
+        {!main.ongoing ? "Earlier" : main.affectsFleets ? "Cause" : "Warning"}: {titleOf(main)}
       </h3>
       {remedy(main)}
       {others.map((cause, index) => (
         <details key={index}>
           <summary>
-            {cause.ongoing ? "Also" : "Earlier"}: {CAUSE_NAMES[cause.reason]}
+            {cause.ongoing ? "Also" : "Earlier"}: {titleOf(cause)}
           </summary>
           {remedy(cause)}
         </details>
@@ -119,7 +119,7 @@ function Requests({ answer: { fleets, state }, frame }: Props): VNode {
           ifAny("Failed matches", ({ failedMatches }) => failedMatches),
           ifAny("No room", ({ noRoom }) => noRoom),
           { title: "Ready", class: "number", cell: (row) => (row.exists ? formatNumber(row.allocatable) : "–") },
-          { title: "Cause", class: "fill", cell: ({ cause }) => cause && CAUSE_NAMES[cause] },
+          { title: "Cause", class: "fill", cell: ({ title }) => title },
         ]}
       />
       {fleets.total > fleets.items.length && (

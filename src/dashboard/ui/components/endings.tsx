@@ -12,10 +12,17 @@ export function describeExit({ exitCode, signal }: Ending): string | undefined {
 }
 
 /** How long its last match had run. Undefined if it ended outside a match. */
-export function describeMatch({ inMatch, matchStart, time }: Ending): string | undefined {
+export function describeMatch({ inMatch, matchStart, time, isExact }: Ending): string | undefined {
   if (!inMatch) return undefined;
-  return matchStart === undefined ? "Unknown length" : formatDuration(time - matchStart);
+  return matchStart === undefined || !isExact ? "Unknown length" : formatDuration(time - matchStart);
 }
+
+export const EndTime = ({ time, isExact }: { time: number; isExact: boolean | undefined }): VNode => (
+  <>
+    {!isExact && <span class="muted">noticed </span>}
+    <When time={time} />
+  </>
+);
 
 export const LastLine = ({ ending: { lastLine } }: { ending: Ending }): VNode | null =>
   lastLine ? <code class="last-line muted">{lastLine}</code> : null;
@@ -51,8 +58,10 @@ export function FailedMatches({ servers: { items, total }, namespace, fleet }: F
                     <a href={serverHref(server, server.uid)}>{server.name}</a>
                     <Similar server={server} />
                     <span class="muted">
-                      <When time={ending.time} />
-                      {ending.matchStart !== undefined && ` · ${describeMatch(ending)} into the match`}
+                      <EndTime time={ending.time} isExact={ending.isExact} />
+                      {ending.isExact &&
+                        ending.matchStart !== undefined &&
+                        ` · ${describeMatch(ending)} into the match`}
                       {ending.exitCode !== undefined && ` · exit code ${describeExit(ending)}`}
                     </span>
                   </div>

@@ -1,6 +1,6 @@
 /** Displays of server and fleet state. Each phase has its own shape as well as its own colour. */
 import type { VNode } from "preact";
-import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
+import { PROBLEM_TITLES } from "#diagnosis/problems/problem.ts";
 import {
   type Counts,
   type EventRow,
@@ -34,7 +34,7 @@ export const FleetBadge = ({ fleet: { status, cause }, frame }: { fleet: FleetRo
     <Badge tone="info">Unknown</Badge>
   ) : (
     <span class="row tight">
-      {cause && <Badge tone="error">{CAUSE_NAMES[cause]}</Badge>}
+      {cause && <Badge tone="error">{cause}</Badge>}
       {!(cause && status === "Warning") && <Badge tone={FLEET_TONES[status] ?? "info"}>{status}</Badge>}
     </span>
   );
@@ -114,6 +114,8 @@ export const Addresses = ({ addresses }: Pick<ServerRow, "addresses">): VNode =>
   </>
 );
 
+export const Unchecked = ({ text }: { text: string }): VNode | null => (text ? <p class="muted">{text}</p> : null);
+
 export function Problems({ problems: { items, total } }: { problems: Page<Problem> }): VNode | null {
   if (total === 0) return null;
   return (
@@ -123,13 +125,13 @@ export function Problems({ problems: { items, total } }: { problems: Page<Proble
     >
       <ul class="problems">
         {items.map((problem) => (
-          <li key={problem.uid + problem.title} class={problem.severity}>
+          <li key={problem.name + problem.message} class={problem.severity}>
             <Icon name={problem.severity} />
             <div>
               <div class="row">
-                <strong>{problem.title}</strong>
-                {problem.kind === "FleetAutoscaler" ? (
-                  problem.name
+                <strong>{PROBLEM_TITLES[problem.reason]}</strong>
+                {problem.kind !== "Fleet" && problem.kind !== "GameServer" ? (
+                  `${problem.kind} ${problem.name}`
                 ) : (
                   <a href={problem.kind === "Fleet" ? fleetHref(problem) : serverHref(problem, problem.uid)}>
                     {problem.name}
@@ -137,7 +139,7 @@ export function Problems({ problems: { items, total } }: { problems: Page<Proble
                 )}
                 {!!problem.similar && <span class="muted">and {formatNumber(problem.similar)} more</span>}
               </div>
-              <p class="muted">{problem.cause}</p>
+              <p class="muted">{problem.message}</p>
             </div>
           </li>
         ))}

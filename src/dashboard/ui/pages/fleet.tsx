@@ -16,6 +16,7 @@ import {
   Mark,
   Problems,
   Tiles,
+  Unchecked,
   UsageCard,
 } from "../components/status.tsx";
 import { formatNumber, plural } from "../format.ts";
@@ -53,6 +54,7 @@ export function FleetPage({ view, frame }: PageProps<FleetView>): VNode {
       <Charts history={view.history} />
       <FailedMatches servers={view.failedMatches} namespace={namespace} fleet={name} />
       <Problems problems={view.problems} />
+      <Unchecked text={view.unchecked} />
       <div class="columns">
         {(view.rollout || !forbidden.includes("gameserversets")) && <Rollout view={view} readOnly={readOnly} />}
         {view.rollout?.canary && <CanaryCard rollout={view.rollout} canary={view.rollout.canary} />}

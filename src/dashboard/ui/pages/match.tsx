@@ -5,11 +5,12 @@ import type { MatchLog, MatchRow, MatchView } from "../../match-protocol.ts";
 import { post } from "../api.ts";
 import { EndMatch } from "../components/actions.tsx";
 import { Card, CopyButton, Facts, Notice, PageHeader, type PageProps, Scroller, When } from "../components/basics.tsx";
+import { EndTime } from "../components/endings.tsx";
 import { StateBadge } from "../components/status.tsx";
 import { fleetHref, serverHref } from "../route.ts";
 
 export function MatchPage({ view: { match }, frame }: PageProps<MatchView>): VNode {
-  const { server, fleet, matchId, world, run, detail, startedAt, endedAt } = match;
+  const { server, fleet, matchId, world, run, detail, startedAt, endedAt, endedAtExact, stopResult } = match;
   return (
     <>
       <PageHeader title="Match" badge={<StateBadge server={match} />} subtitle={`In ${server.namespace}`}>
@@ -25,7 +26,8 @@ export function MatchPage({ view: { match }, frame }: PageProps<MatchView>): VNo
             Server: <a href={serverHref(server, server.uid)}>{server.name}</a>,
             Run: run,
             Started: startedAt && <When time={startedAt} />,
-            Ended: endedAt && <When time={endedAt} />,
+            Ended: endedAt && <EndTime time={endedAt} isExact={endedAtExact} />,
+            Stop: stopResult !== "None" && stopResult,
           }}
         />
       </Card>

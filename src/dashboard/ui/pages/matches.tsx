@@ -10,9 +10,9 @@ import {
   Pager,
   showsNamespaces,
   Table,
-  When,
 } from "../components/basics.tsx";
-import { StateBadge } from "../components/status.tsx";
+import { EndTime } from "../components/endings.tsx";
+import { StateBadge, Unchecked } from "../components/status.tsx";
 import { formatDuration, formatNumber, plural } from "../format.ts";
 import { fleetHref, href, hrefWith, serverHref } from "../route.ts";
 
@@ -59,13 +59,19 @@ const COLUMNS: readonly Column<MatchRow>[] = [
   {
     title: "Duration",
     class: "number",
-    cell: ({ startedAt, endedAt }) =>
-      !startedAt ? "–" : endedAt === undefined ? <Age time={startedAt} /> : formatDuration(endedAt - startedAt),
+    cell: ({ startedAt, endedAt, endedAtExact }) => {
+      if (startedAt && endedAt === undefined) return <Age time={startedAt} />;
+      return startedAt && endedAt && endedAtExact ? formatDuration(Math.max(0, endedAt - startedAt)) : "–";
+    },
   },
-  { title: "Ended", class: "number", cell: ({ endedAt }) => (endedAt ? <When time={endedAt} /> : "–") },
+  {
+    title: "Ended",
+    class: "number",
+    cell: ({ endedAt, endedAtExact }) => (endedAt ? <EndTime time={endedAt} isExact={endedAtExact} /> : "–"),
+  },
 ];
 
-export function MatchesPage({ view: { matches, running }, frame, route }: PageProps<MatchesView>): VNode {
+export function MatchesPage({ view: { matches, running, unchecked }, frame, route }: PageProps<MatchesView>): VNode {
   // The view counts only the matches of the selected tab.
   const counts = [
     (!route.state || route.state === "Running") && `${formatNumber(running)} running`,
@@ -105,6 +111,7 @@ export function MatchesPage({ view: { matches, running }, frame, route }: PagePr
         )}
         <Pager page={matches} />
       </div>
+      <Unchecked text={unchecked} />
       <p class="muted">
         For the output of one match, run <code>{frame.commandPrefix} logs --match-id ID</code>
       </p>

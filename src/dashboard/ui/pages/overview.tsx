@@ -6,7 +6,7 @@ import { Charts } from "../components/charts.tsx";
 import { Clusters } from "../components/clusters.tsx";
 import { LeavingNodes } from "../components/departures.tsx";
 import { FailedMatches } from "../components/endings.tsx";
-import { Problems, Tiles } from "../components/status.tsx";
+import { Problems, Tiles, Unchecked } from "../components/status.tsx";
 import { plural } from "../format.ts";
 import { FleetTable } from "./fleets.tsx";
 
@@ -14,7 +14,7 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>): VNode {
   const { answer, counts, fleets, failedMatches, problems, leavingNodes, clusters, history } = view;
   const { namespace, forbidden } = frame;
   const scope = namespace ? `namespace ${namespace}` : "all namespaces";
-  const isComplete = !frame.disconnected && forbidden.length === 0;
+  const isComplete = !frame.disconnected && forbidden.length === 0 && !view.unchecked;
   // Without new reports, the counts would fall to zero as if all were well.
   const hasAnswer = !frame.disconnected && fleets.total + answer.fleets.total + answer.causes.total + total(counts) > 0;
   return (
@@ -30,6 +30,7 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>): VNode {
       {hasAnswer && <OverviewAnswer answer={answer} frame={frame} />}
       <FailedMatches servers={failedMatches} namespace={namespace} />
       <Problems problems={problems} />
+      <Unchecked text={view.unchecked} />
       <LeavingNodes nodes={leavingNodes} namespace={namespace} />
       <Clusters clusters={clusters} frame={frame} />
       <Tiles counts={counts} namespace={namespace} />

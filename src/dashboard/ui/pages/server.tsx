@@ -76,7 +76,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
               Revision: revision && [revision, server.role].filter(Boolean).join(", "),
               Created: created && <When time={created} />,
               Match: matchStart ? <Age time={matchStart} /> : ending && describeMatch(ending),
-              Ended: ending && formatDateTime(ending.time),
+              Ended: ending && `${ending.isExact ? "" : "Noticed at "}${formatDateTime(ending.time)}`,
               "Exit code": ending && (describeExit(ending) ?? "Not reported"),
             }}
           />

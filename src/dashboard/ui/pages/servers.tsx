@@ -18,10 +18,9 @@ import {
   Pager,
   showsNamespaces,
   Table,
-  When,
 } from "../components/basics.tsx";
 import { NodeBadge, RestrictionBadge } from "../components/departures.tsx";
-import { describeExit, describeMatch, LastLine, Similar } from "../components/endings.tsx";
+import { describeExit, describeMatch, EndTime, LastLine, Similar } from "../components/endings.tsx";
 import { Icon } from "../components/icon.tsx";
 import { FallbackNotice } from "../components/rollout.tsx";
 import { StateBadge, Version } from "../components/status.tsx";
@@ -73,7 +72,11 @@ const ENDED_COLUMNS: readonly Column<ServerRow>[] = [
   { title: "Version", cell: (server) => (server.image || server.revision ? <Version {...server} /> : "–") },
   { title: "Match", class: "number", minor: true, cell: ({ ending }) => (ending && describeMatch(ending)) ?? "–" },
   { title: "Exit code", class: "number", cell: ({ ending }) => (ending && describeExit(ending)) ?? "–" },
-  { title: "Ended", class: "number", cell: ({ ending }) => ending && <When time={ending.time} /> },
+  {
+    title: "Ended",
+    class: "number",
+    cell: ({ ending }) => ending && <EndTime time={ending.time} isExact={ending.isExact} />,
+  },
 ];
 
 /** Titles by the value of the `state` parameter. */

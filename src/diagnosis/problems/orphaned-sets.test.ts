@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
-import { orphanedSetWarnings } from "./orphaned-sets.ts";
+import { orphanedSets } from "./find-problems.ts";
 
 const fleet = fleetOf("arena", 2);
 const setOf = (name: string, replicas: number, metadata = {}) =>
@@ -13,11 +13,12 @@ const setOf = (name: string, replicas: number, metadata = {}) =>
 test("names a set that serves under a fleet's name without belonging to it", () => {
   const owned = setOf("owned", 2, { ownerReferences: [{ kind: "Fleet", name: "arena", controller: true }] });
   const sets = [owned, setOf("orphan", 2), setOf("retired", 0), setOf("standalone", 2, { labels: {} })];
-  expect(orphanedSetWarnings(sets, [fleet], "stadion")).toEqual([
+  expect(orphanedSets({ sets, fleets: [fleet], commandPrefix: "stadion" })).toMatchObject([
     {
-      object: "GameServerSet default/orphan",
+      kind: "GameServerSet",
+      name: "orphan",
       message: expect.stringContaining("stadion scale gameserverset orphan --replicas 0"),
     },
   ]);
-  expect(orphanedSetWarnings(sets, [], "stadion")).toEqual([]);
+  expect(orphanedSets({ sets, fleets: [], commandPrefix: "stadion" })).toEqual([]);
 });

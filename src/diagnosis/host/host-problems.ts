@@ -1,5 +1,5 @@
-/** All current warnings of a local cluster, for `stadion status`. */
-import { FLEET_LABEL } from "#api/agones/constants.ts";
+/** The problems that only a local cluster's host shows, such as a port that nothing listens on. */
+
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
@@ -12,35 +12,33 @@ import { generatedName } from "#api/meta/names.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
-import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
-import type { AgentContainer } from "../agent.ts";
-import { addressCheck, portWarnings } from "./listening-ports.ts";
-import { inertKindWarning, serverWarnings, thisMachine } from "./warnings.ts";
+import type { AgentContainer } from "#local/agent.ts";
+import { addressCheck, portWarnings } from "#local/manifest-support/listening-ports.ts";
+import { inertKindWarning, serverWarnings, thisMachine } from "#local/manifest-support/warnings.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
+import { type ListeningSocket, portsOf } from "#runtime/listening-ports.ts";
+import { subjectOf } from "../problems/find-problems.ts";
+import type { Problem, Subject } from "../problems/problem.ts";
 
-export type ClusterWarning = {
-  /** For example `Fleet default/arena`. */
-  readonly object: string;
-  readonly message: string;
-};
-
-interface ClusterObjects {
+interface Host {
   readonly nodes: readonly Node[];
   readonly fleets: readonly Fleet[];
   readonly servers: readonly GameServer[];
   readonly containers: readonly AgentContainer[];
+  /** Undefined if the system does not tell. */
+  readonly sockets: readonly ListeningSocket[] | undefined;
 }
 
 /** Problems that only the node agent can see. */
 const AGENT_REASONS = ["PathNotFound", "SdkPortUnavailable", "FailedPostStartHook", "InvalidEnvironmentVariableNames"];
 
 /** A warning about the servers of a Fleet is listed once, under the Fleet. */
-export async function clusterWarnings(
+export async function findHostProblems(
   client: Pick<Reader, "list">,
-  { nodes, fleets, servers, containers }: ClusterObjects,
-): Promise<readonly ClusterWarning[]> {
+  { nodes, fleets, servers, containers, sockets }: Host,
+): Promise<Problem[]> {
   const machine = thisMachine(nodes);
-  const [sockets, events, inert] = await Promise.all([
-    listeningSockets(),
+  const [events, inert] = await Promise.all([
     unlessNotFound(client.list(EVENTS, { fieldSelector: "type=Warning" })),
     Promise.all(INERT_KINDS.map(async (type) => ({ type, list: await unlessNotFound(client.list(type)) }))),
   ]);
@@ -52,23 +50,25 @@ export async function clusterWarnings(
       reason === GAME_EXITED ? [[involvedObject.uid, `${involvedObject.name}: ${message}`] as const] : [],
     ),
   );
-  const found = new Map<string, ClusterWarning>();
-  const add = (object: string, messages: readonly string[]): void => {
-    for (const message of messages) found.set(`${object} ${message}`, { object, message });
+  const found = new Map<string, Problem>();
+  const add = (subject: Subject, messages: readonly string[]): void => {
+    const problem = { ...subject, reason: "LocalHost", severity: "warning" } as const;
+    for (const message of messages)
+      found.set(`${subject.kind} ${subject.namespace}/${subject.name} ${message}`, { ...problem, message });
   };
-  const names = new Set(servers.map(objectKey));
+  const names = new Map<string, GameServer>(servers.map((server) => [objectKey(server), server]));
   const clashes = (events?.items ?? []).filter(
     ({ reason, involvedObject }) => reason === PORT_TAKEN && !names.has(objectKey({ metadata: involvedObject })),
   );
   for (const fleet of fleets)
-    add(`Fleet ${objectKey(fleet)}`, [
+    add(subjectOf("Fleet", fleet, fleet.metadata.name), [
       ...serverWarnings(fleet.spec.template.spec, true, machine),
       ...failedOnPorts(fleet, clashes),
     ]);
   for (const server of servers.filter((each) => !isDevelopment(each))) {
-    const { namespace, labels, uid } = server.metadata;
-    const fleet = labels?.[FLEET_LABEL];
-    add(fleet ? `Fleet ${namespace}/${fleet}` : `GameServer ${objectKey(server)}`, [
+    const { namespace = "", uid } = server.metadata;
+    const fleet = fleetOf(server);
+    add(fleet ? { kind: "Fleet", namespace, name: fleet, fleet } : subjectOf("GameServer", server, undefined), [
       ...(fleet ? [] : serverWarnings(server.spec, Boolean(controllerOf(server)), machine)),
       // A game that has exited is not using the wrong port.
       ...portWarnings(server, listening).map((warning) => exits.get(uid) ?? warning),
@@ -77,12 +77,12 @@ export async function clusterWarnings(
     ]);
   }
   for (const { namespace, pod, takenPorts = [] } of containers) {
-    const key = `${namespace}/${pod}`;
-    add(`${names.has(key) ? "GameServer" : "Pod"} ${key}`, takenPorts.map(takenPortWarning));
+    const server = names.get(`${namespace}/${pod}`);
+    const subject = server ? subjectOf("GameServer", server, fleetOf(server)) : { kind: "Pod", namespace, name: pod };
+    add(subject, takenPorts.map(takenPortWarning));
   }
   for (const { type, list } of inert) {
-    for (const item of list?.items ?? [])
-      add(`${type.kind} ${type.namespaced ? objectKey(item) : item.metadata.name}`, [inertKindWarning(type)]);
+    for (const item of list?.items ?? []) add(subjectOf(type.kind, item, undefined), [inertKindWarning(type)]);
   }
   return [...found.values()];
 }
