@@ -35,6 +35,9 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   const refusal = await queries?.checkPlayersCommand(options, sdk, log);
   if (refusal !== undefined) return refusal;
   const [program = ""] = command;
+  // Node.js makes a pipe non-blocking at its first use, and a game that shares it would fail on a burst of output.
+  // Starting the game undoes that, so the first use must come before.
+  void [process.stdout, process.stderr];
   let game: GameProcess;
   try {
     game = await GameProcess.start(command, options, sdk, log);

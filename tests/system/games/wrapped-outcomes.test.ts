@@ -76,3 +76,12 @@ test.runIf(process.platform === "linux")("a game's LD_* variables reach the game
   await cluster.stadion([..."run --name libs --ready-on-log up --env LD_BIND_NOW=1 -- sh -c".split(" "), script]);
   expect(await cluster.stadion("logs fleet/libs")).toContain("up game=1 wrapper=0");
 });
+
+test.runIf(process.platform === "linux")("a game that shares its wrapper's output can write a burst", async () => {
+  const game = `net.createServer().listen(process.env.PORT, "127.0.0.1");
+    process.on("SIGTERM", () => process.exit(0));
+    setTimeout(() => fs.writeSync(1, "\\nwrote " + fs.writeSync(1, "line\\n".repeat(200_000)) + "\\n"), 500)`;
+  const flags = "run --name burst --protocol TCP --ready-on-port --".split(" ");
+  await cluster.stadion([...flags, process.execPath, "-e", game]);
+  await eventually(async () => expect(await cluster.stadion("logs fleet/burst --tail 5")).toContain("wrote 1000000"));
+});
