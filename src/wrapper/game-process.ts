@@ -253,7 +253,9 @@ export class GameProcess {
     const { drainSignal, normalExitCodes } = this.#options;
     if (code === 0 || normalExitCodes?.includes(code)) return { code, signal, cause: "Completed" };
     if (signal === "SIGTERM" && this.#isLauncher && !this.#hadExited) {
-      this.#hasEndedItself ??= hasEndedItself(this.family.pid, this.#seen);
+      // Without a signal to the wrapper, only the game's exit or a separate group suggests `kill 0`.
+      if (this.#seen || hasOwnGroup(this.#options))
+        this.#hasEndedItself ??= hasEndedItself(this.family.pid, this.#seen);
       if (this.#hasEndedItself) return { code: EXIT_CODE_LOST, signal, cause: this.isStopping ? "Stopped" : "Crashed" };
     }
     if (this.#stopSignals && (!signal || ["SIGTERM", ...this.#stopSignals].includes(signal)))

@@ -13,7 +13,9 @@ export function holdOutput(game: Member, all: readonly Member[], clock: Clock, l
   const skipped = [own[1], own[2]];
   for (const descriptor of ["1", "2"]) {
     const link = game.files[descriptor];
-    const readers = skipped.includes(link) ? [] : all.filter((each) => reads(each, link));
+    // A script can keep a copy of the writing end, as of the pipe to the local cluster's log.
+    const isReader = (each: Member): boolean => reads(each, link) && each.inputPipes.includes(link ?? "");
+    const readers = skipped.includes(link) ? [] : all.filter(isReader);
     skipped.push(link);
     if (readers.length === 0) continue;
     const pipe = attempt(() =>
