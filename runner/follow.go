@@ -12,7 +12,7 @@ import (
 // The search for the port's holder slows down, because some games never open the port.
 const (
 	firstSearchPause = 100 * time.Millisecond
-	maxSearchPause   = 5 * time.Second
+	maxSearchPause   = 30 * time.Second
 )
 
 // follow returns when the context ends, or as soon as the command turns out to be no script.

@@ -2,13 +2,13 @@
 import type { Clock } from "../clock.ts";
 import { ticksSinceBoot } from "../proc-files.ts";
 import { describeGames, type SeenGame } from "./decide-guessed-stop.ts";
-import { isRelay, isShell, mainAmong } from "./decide-roles.ts";
-import { isGone, type ProcessTree, programOf, takeSnapshot } from "./process-tree.ts";
+import { isRelay, isShell, type Member, mainAmong } from "./decide-roles.ts";
+import { isGone, listenersAmong, membersOf, type ProcessTree, programOf } from "./process-tree.ts";
 
 const POLL_MS = 1000;
 /** The search for the port's holder slows down, because some games never open the port. */
 const FIRST_SEARCH_MS = 100;
-const MAX_SEARCH_MS = 5000;
+const MAX_SEARCH_MS = 30_000;
 const SEARCH_GROWTH = 1.15;
 
 interface FollowOptions {
@@ -22,6 +22,8 @@ interface FollowOptions {
   readonly onSeen: (seen: SeenGame) => void;
 }
 
+const hasSocket = ({ files }: Member): boolean => Object.values(files).some((link) => link.startsWith("socket:"));
+
 /** Resolves when the signal aborts, or as soon as the command turns out to be no script. Never rejects. */
 export async function followGame({ tree, port, clock, signal, seen, onSeen }: FollowOptions): Promise<void> {
   // The search for daemons would read every process of the machine.
@@ -33,7 +35,9 @@ export async function followGame({ tree, port, clock, signal, seen, onSeen }: Fo
       const first = tree.first();
       const command = first ? programOf(first) : undefined;
       if (command?.name && !isShell(command) && !isRelay(command)) return undefined;
-      const { all, listeners } = await takeSnapshot(descendants, port);
+      const all = await membersOf(descendants);
+      // Reading the kernel's socket tables takes longer than all the rest.
+      const listeners = all.some(hasSocket) ? await listenersAmong(all, port) : [];
       searchMs = Math.min(SEARCH_GROWTH * searchMs, MAX_SEARCH_MS);
       if (listeners.length === 0) return searchMs;
       seen = describeGames(mainAmong(listeners, all), all, aliveAt);
