@@ -1358,7 +1358,7 @@ webhooks:
     matchConditions:
     - expression: |-
         request.operation != 'UPDATE' ? true :
-        request.resource.resource == 'gameservers' && request.?subResource.orValue('') == '' ? (oldObject.?spec.?lifetime.hasValue() || oldObject.?spec.?reuse.hasValue() || oldObject.?spec.?launch.hasValue()) != (object.?spec.?lifetime.hasValue() || object.?spec.?reuse.hasValue() || object.?spec.?launch.hasValue()) :
+        request.resource.resource == 'gameservers' && request.?subResource.orValue('') == '' ? (oldObject.?spec.?lifetime.hasValue() || oldObject.?spec.?reuse.hasValue() || oldObject.?spec.?launch.hasValue()) != (object.?spec.?lifetime.hasValue() || object.?spec.?reuse.hasValue() || object.?spec.?launch.hasValue()) || (oldObject.?status.?state.hasValue() && !object.?status.?state.hasValue()) :
         request.resource.resource == 'gameserversets' && request.?subResource.orValue('') == 'status' ? !(object.?status.?conditions.hasValue() || object.?status.?startProblems.hasValue()) && (oldObject.?status.?conditions.hasValue() || oldObject.?status.?startProblems.hasValue()) :
         request.resource.resource == 'fleets' && request.?subResource.orValue('') == 'status' ? !(object.?status.?conditions.hasValue() || object.?status.?rollout.hasValue()) && (oldObject.?status.?conditions.hasValue() || oldObject.?status.?rollout.hasValue()) :
         request.resource.resource == 'fleetautoscalers' && request.?subResource.orValue('') == 'status' ? !(object.?status.?adaptiveBuffer.hasValue() || object.?status.?conditions.hasValue()) && (oldObject.?status.?adaptiveBuffer.hasValue() || oldObject.?status.?conditions.hasValue()) :

@@ -2,7 +2,9 @@
  * Defaulting and validation of the Agones kinds and their Pods. The embedded API server calls it
  * in process, and Kubernetes calls it through webhooks.
  */
+
 import { CloudProductError } from "#api/agones/cloud-product/cloud-product.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse, AdmissionRule } from "#api/meta/admission.ts";
 import type { FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -12,6 +14,7 @@ import { DecodeError } from "./admission-decode.ts";
 import { type AgonesAdmissionOptions, createKinds, type KindAdmission, kindKey } from "./admission-kinds.ts";
 import { clearingPatch } from "./field-tracking.ts";
 import { lacksReplicas, shrinksByManifest, withAutoscalerWarning, withReplicas } from "./fleet-replicas.ts";
+import { withStoredState } from "./replaced-servers.ts";
 import { newStopCommandErrors } from "./stop-commands.ts";
 import { restoreFields, typedUpdateRules } from "./typed-updates.ts";
 
@@ -62,10 +65,11 @@ function mutate(
   kind: KindAdmission | undefined,
   { clearManagedFields = true }: AgonesAdmissionOptions,
 ): AdmissionResponse {
-  const { object, operation, subResource } = request;
+  const { object, oldObject, operation, subResource } = request;
   if (!object || !kind) return allowed;
   try {
-    const { object: restored, warnings } = restoreFields(request, object);
+    const { object: typed, warnings } = restoreFields(request, object);
+    const restored = oldObject && kind.resource === GAMESERVERS.plural ? withStoredState(typed, oldObject) : typed;
     const getsDefaults = !subResource && kind.mutated.includes(operation);
     const read = getsDefaults ? kind.read(restored) : undefined;
     const errors = read ? newStopCommandErrors(request, read) : [];

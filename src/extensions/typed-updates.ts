@@ -2,20 +2,24 @@
  * A *typed update* is written through Agones' Go types, which drop Stadion's fields and add empty values. Admission undoes
  * both, so that the update changes only what its author changed. maintainers/adr/0025 gives the reasons for these rules.
  */
+
 import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { withOwnersOf } from "./field-tracking.ts";
+import { ERASES_STATE } from "./replaced-servers.ts";
 
-/** Kinds that are admitted on every update need only a rule for their status subresource. */
+/** Kinds that are admitted on every update need only a rule for their status subresource. The other kind is GameServer. */
 export function typedUpdateRules(group: string, resource: string, admitsUpdates: boolean): AdmissionRule[] {
   const all = STADION_FIELDS[resource];
   if (!all) return [];
   const rule = { group, resource, operations: ["UPDATE"] } as const;
   if (!admitsUpdates) {
-    const expression = `${hasAnyInCel("oldObject", all)} != ${hasAnyInCel("object", all)}`;
-    return [{ ...rule, condition: { expression, holds: (object, old) => hasAny(old, all) !== hasAny(object, all) } }];
+    const expression = `${hasAnyInCel("oldObject", all)} != ${hasAnyInCel("object", all)} || ${ERASES_STATE.expression}`;
+    const holds = (object: JsonObject, old: JsonObject): boolean =>
+      hasAny(old, all) !== hasAny(object, all) || ERASES_STATE.holds(object, old);
+    return [{ ...rule, condition: { expression, holds } }];
   }
   const own = all.filter(isInStatus);
   const expression = `!${hasAnyInCel("object", own)} && ${hasAnyInCel("oldObject", own)}`;

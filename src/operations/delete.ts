@@ -1,4 +1,5 @@
 /** Deleting objects, and finding the game servers that end with them. */
+
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -13,6 +14,7 @@ import type { DeleteOptions, ListOptions, Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { isResource, type ObjectAddress } from "./resources.ts";
 
 /** Resolves to false if the object remains for now, because of a finalizer or a grace period. */
@@ -69,11 +71,12 @@ async function affectedByKind(
     (await list(type, { namespace, fieldSelector: only && `metadata.name=${only}` })).filter(({ metadata }) =>
       names.has(metadata.name ?? ""),
     );
-  // An allocation or `allocationOverflow` can overwrite a server's labels. Its set still counts it.
+  // A user, an allocation or `allocationOverflow` can change a server's labels. Its set still counts it.
   const serversOf = async (sets: readonly GameServerSet[], label: string): Promise<GameServer[]> => {
     const found = ownedBy(sets, await list(GAMESERVERS, labelled(label)));
     const counted = sets.reduce((sum, { status }) => sum + (status?.replicas ?? 0), 0);
-    const isComplete = !only || found.filter((server) => !isBeingDeleted(server)).length >= counted;
+    const isComplete =
+      !only || found.filter((each) => !isBeingDeleted(each) && !waitsForPlayers(each)).length >= counted;
     return isComplete ? found : ownedBy(sets, await list(GAMESERVERS, { namespace }));
   };
 
@@ -86,7 +89,8 @@ async function affectedByKind(
   }
   if (isResource(resource, FLEETS)) {
     const fleets = await named(FLEETS);
-    const sets = ownedBy(fleets, await list(GAMESERVERSETS, labelled(FLEET_LABEL)));
+    // A set can lose its label too, and there are few of them.
+    const sets = ownedBy(fleets, await list(GAMESERVERSETS, { namespace }));
     return [{ fleets, sets, servers: await serversOf(sets, FLEET_LABEL) }];
   }
   if (isResource(resource, NAMESPACES))

@@ -97,6 +97,21 @@ test("reports each change in the Ready count once, and returns the servers sorte
   ]);
 });
 
+test.each([
+  ["RollingUpdate", ["a", "b"], ["a", "b"]],
+  ["Recreate", ["a"], ["a", "old"]],
+])("a %s release is not held up by a server that waits for its players", async (type, ready, returned) => {
+  const annotations = {
+    "agones.dev/sdk-wrapper-players": "2",
+    "stadion.dev/player-wait": `${timeText(clock.now())}/${timeText(clock.now() + 600_000)}`,
+  };
+  shown.servers = [...ready.map((name) => server(name, "Ready")), server("old", "Ready", { annotations })];
+  const get = async () => ({ spec: { replicas: 2, strategy: { type } } });
+  const servers = await wait({ onlyNew: true, client: { ...client, get } as unknown as Client });
+  expect(servers.map(({ metadata }) => metadata.name)).toEqual(returned);
+  expect(messages[0]).toMatch(/old has 2 players.* 10m/);
+});
+
 test("throttles progress messages for states before Ready", async () => {
   const waiting = wait({ timeoutMs: 8000 });
   waiting.catch(() => {});

@@ -163,6 +163,23 @@ export function testTypedUpdates(target: Target): void {
     expect(contentOf(await put(throughGoTypes(before)))).toEqual(contentOf(before));
   });
 
+  test.each([
+    ["Ready", {}],
+    ["Allocated", { match: "42" }],
+  ])("a replace with the manifest keeps what it cannot know of a server that is %s", async (state, kept) => {
+    const { create, plain, patch, put } = requestsFor(target, server);
+    await create(plain);
+    const { spec, status, metadata } = await patch({
+      metadata: { labels: { match: "42", "agones.dev/sdk-map": "harbor" } },
+      spec: { ports: [{ name: "play", containerPort: 7777, hostPort: 7001 }] },
+      status: { state },
+    });
+    const manifest = merged(plain, { metadata: { resourceVersion: metadata.resourceVersion, labels: { team: "a" } } });
+    const after = await put(manifest, "kubectl-replace");
+    expect(after).toMatchObject({ spec, status, metadata: { finalizers: metadata.finalizers } });
+    expect(after.metadata.labels).toEqual({ ...kept, team: "a", "agones.dev/sdk-map": "harbor" });
+  });
+
   describe("a server whose only Stadion field is its lifetime", () => {
     const sample = { ...server, add: { lifetime: standalone.lifetime }, status: { state: "Ready", nodeName: "north" } };
     const removal = { spec: { lifetime: null } };
