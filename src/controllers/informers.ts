@@ -1,11 +1,4 @@
-import {
-  CONTAINER_ANNOTATION,
-  FLEET_LABEL,
-  GAMESERVERSET_LABEL,
-  ROLE_GAMESERVER,
-  ROLE_LABEL,
-  SIDECAR_NAME,
-} from "#api/agones/constants.ts";
+import { CONTAINER_ANNOTATION, FLEET_LABEL, ROLE_GAMESERVER, ROLE_LABEL, SIDECAR_NAME } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -75,12 +68,10 @@ export function createControllerInformers(
 }
 
 function addIndexes({ gameServers, gameServerSets, pods }: ControllerInformers): void {
-  const ownerWith = (label: string) => (object: KubeObject) => {
-    const owner = object.metadata.labels?.[label] && controllerOf(object);
-    return owner ? [owner.uid] : [];
-  };
-  gameServers.addIndex(BY_OWNER, ownerWith(GAMESERVERSET_LABEL));
-  gameServerSets.addIndex(BY_OWNER, ownerWith(FLEET_LABEL));
+  const ownerOf = (object: KubeObject): string[] => [controllerOf(object)?.uid].filter((uid) => uid !== undefined);
+  // A server is deleted with its set whatever its labels, so the set must keep counting it.
+  gameServers.addIndex(BY_OWNER, ownerOf);
+  gameServerSets.addIndex(BY_OWNER, (set) => (set.metadata.labels?.[FLEET_LABEL] ? ownerOf(set) : []));
   gameServers.addIndex(BY_FLEET, (server) => [fleetKeyOf(server)].filter((key) => key !== undefined));
   gameServers.addIndex(BY_NODE, ({ status }) => (status?.nodeName ? [status.nodeName] : []));
   pods.addIndex(BY_NODE, ({ spec }) => (spec.nodeName ? [spec.nodeName] : []));

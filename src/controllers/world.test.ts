@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -136,6 +137,18 @@ describe("a fleet with matches in progress", () => {
     await settled(world);
     expect((await world.sets()).map(({ spec }) => spec.replicas).sort()).toEqual([0, expect.any(Number)]);
     expect(inState(await world.servers(), "Allocated")).toHaveLength(7);
+  });
+
+  test.each([GAMESERVERSET_LABEL, FLEET_LABEL])("keeps a match through an update after %s is removed", async (key) => {
+    const world = await withFleet(fleetOf("arena", 2));
+    await world.allocate("arena");
+    const { name = "", ownerReferences } = inState(await world.servers(), "Allocated")[0]?.metadata ?? {};
+    const patch = { metadata: { labels: { [key]: null } } };
+    await world.api.client.patch(GAMESERVERS, "default", name, { type: "merge", patch });
+    await update(world, "2");
+    await world.pass(60_000, 1000);
+    const old = (await world.sets()).find(({ metadata }) => metadata.uid === ownerReferences?.[0]?.uid);
+    expect(old?.status?.allocatedReplicas).toBe(1);
   });
 
   test("keeps and counts a Reserved server when it is scaled to zero", async () => {

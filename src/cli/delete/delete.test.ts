@@ -209,6 +209,15 @@ test("a drain does not delete a fleet that was missing when it began", async () 
   expect((await client.list(FLEETS)).items).toHaveLength(1);
 });
 
+test("a drain stops a set that has lost its fleet label, and waits for its match", async () => {
+  const { client } = await openCommandLine();
+  await addFleet(client, "a", ["Allocated"]);
+  await client.patch(GAMESERVERSETS, "default", "a-s", { type: "merge", patch: { metadata: { labels: null } } });
+  await expect(drain(client, FLEETS, "a", () => {}, 3000)).rejects.toMatchObject({ code: "TimedOut" });
+  expect(isRetired(await client.get(GAMESERVERS, "default", "a-0"))).toBe(true);
+  expect((await client.get(GAMESERVERSETS, "default", "a-s")).spec.replicas).toBe(0);
+});
+
 test("a drain waits for a match whose fleet label was overwritten", async () => {
   const { client } = await openCommandLine();
   await addFleet(client, "a", ["Allocated"]);

@@ -16,6 +16,7 @@ import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
 import { PlayerWaitReport } from "#operations/player-waits.ts";
 import { isResource, type ObjectAddress } from "#operations/resources.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
 import { drainPatch, isBeingDrained } from "#rules/fleet/draining.ts";
 import { isRetired, retired } from "#rules/gameserver/drain.ts";
 import { awaitExits, type ExitContext } from "../drain/exits.ts";
@@ -135,7 +136,9 @@ class Drain {
     const uids = new Set([...fleets, ...sets].filter(isLive).map(({ metadata }) => metadata.uid));
     const hasOwner = (object: KubeObject): boolean => uids.has(controllerOf(object)?.uid ?? "");
     let isSettled = await this.#stopFleets(affected);
-    for (const set of sets.filter((each) => isLive(each) && !hasOwner(each))) await this.#stop(set, GAMESERVERSETS);
+    // A fleet does not scale a set that has lost its label.
+    const followsFleet = (set: GameServerSet): boolean => hasOwner(set) && fleetOf(set) === controllerOf(set)?.name;
+    for (const set of sets.filter((each) => isLive(each) && !followsFleet(each))) await this.#stop(set, GAMESERVERSETS);
     // A set removes its own idle servers, with the same protection against a simultaneous allocation.
     const work = servers.filter((server) => (isDeletable(server) ? !hasOwner(server) : !isRetired(server))).values();
     await Promise.all(
