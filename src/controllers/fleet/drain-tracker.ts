@@ -1,11 +1,11 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
-import { isReplica } from "../gameserverset/decide-replacements.ts";
+import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { type ControllerInformers, serversOfFleet } from "../informers.ts";
 import type { Health, Observation } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
@@ -50,7 +50,7 @@ export class DrainTracker {
     const placed = serversOfFleet(this.#informers, fleet).filter(({ status }) => status?.nodeName);
     const byNode = Map.groupBy(placed, ({ status }) => status?.nodeName ?? "");
     const out = [...byNode].flatMap(([name, servers]) => (isOut(nodes.lister.get(name)) ? servers : []));
-    const idle = out.filter((server) => isDeletable(server) && isReplica(server));
+    const idle = out.filter((server) => isDeletable(server) && !isBeingDeleted(server) && !waitsForPlayers(server));
     const hasNoNode = lacksNodes(current) && nodes.lister.list().every(isOut);
     return {
       isDraining: idle.length > 0 || hasNoNode,
