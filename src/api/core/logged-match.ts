@@ -24,5 +24,6 @@ export interface MatchEnd {
   readonly storedTime?: number | undefined;
   readonly reason: string;
   readonly endedBy?: string | undefined;
+  /** Normal ends do not push out its log. This is no count of failed matches, which `isFailedMatch` decides. */
   readonly failed: boolean;
 }

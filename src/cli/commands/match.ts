@@ -4,6 +4,7 @@ import type { StopFailure } from "#api/core/container-exit.ts";
 import { describeFailedStop } from "#api/endings/end-reason.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
+import { sourceOf } from "#diagnosis/source.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
@@ -18,6 +19,7 @@ import {
   wholeNumber,
   withoutKind,
 } from "../arguments.ts";
+import { withRecordedEnd } from "../match/recorded-end.ts";
 import { waitForEnd } from "../match/wait-for-end.ts";
 import { waitForStop } from "../match/wait-for-stop.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
@@ -106,7 +108,12 @@ export function addMatch(program: Command, session: Session): void {
         const request = { ...requestOf(matchId, options), players, list, holdSeconds };
         checkHold(holdSeconds);
         await using connection = session.connect();
-        const response = await callMatches(connection.transport, call, request, session.interrupted);
+        const response = await callMatches(connection.transport, call, request, session.interrupted).catch(
+          async (error: unknown) => {
+            if (call !== "getMatch" || !matchId || options.server || options.uid) throw error;
+            throw await withRecordedEnd(sourceOf(session, connection), { ...request, matchId }, error);
+          },
+        );
         if (response.result === "NotFound")
           throw new StadionError("Refused", `no such match is running in namespace ${namespace}, so nothing was ended`);
         session.terminal.out(output === "table" ? describe(response) : await formatted(response, output));

@@ -281,6 +281,18 @@ test("a fleet's failures are labelled with their revisions, and an earlier one d
   expect((await run("why arena")).out).toContain("new (revision 2):\n  no licence");
 });
 
+test("a fleet's output and advice are those of a failed start, unless a match has failed since", async () => {
+  const { run, record } = await open();
+  await record("played", { output: "no owner" });
+  await record("start", { inMatch: false, output: "no map", endedAt: time(2) });
+  await record("idle", { inMatch: false, reason: "NodeLost", endedAt: time(3) });
+  expect((await run("why arena")).out).toMatch(
+    /\nstart .*\nplayed .*Last output of start:\n {2}no map.*check its build/s,
+  );
+  await record("later", { output: "no owner", endedAt: time(4) });
+  expect((await run("why arena")).out).toContain("Last output of later:");
+});
+
 test("a failure of the current revision is named even if its record has no output", async () => {
   const { run, client, record } = await open();
   const fleet = await client.create(FLEETS, fleetOf("arena", 1));

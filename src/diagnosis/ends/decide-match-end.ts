@@ -41,8 +41,9 @@ export function decideMatchEnd({ answer = {}, ending, seen }: EndEvidence): Matc
   const fallback = (own && causeIn(own)) ?? (answer.endCause || answer.endReason || seen?.reason);
   const endCause = (isAnswered ? answer.endCause : fallback) || "Unknown";
   const isOpen = !own && !answer.outcome && !!answer.endCause;
-  const storedAt = (answer.endedAtExact && answer.endedAt) || timeText(seen?.storedTime);
+  const storedAt = (answer.endedAtExact && answer.endedAt) || ending?.matchEndedAt || timeText(seen?.storedTime);
   const stopFailure = answer.stopFailure || ending?.stopFailure;
+  const unseenStop = isOpen ? undefined : outcomeOf(endCause) === "Failed" ? "None" : "Unknown";
   return {
     outcome: isAnswered ? answer.outcome : isOpen ? undefined : outcomeOf(endCause),
     endCause,
@@ -50,7 +51,7 @@ export function decideMatchEnd({ answer = {}, ending, seen }: EndEvidence): Matc
     endedBy: answer.endedBy || seen?.endedBy,
     endedAt: storedAt ?? own?.endedAt ?? timeText(seen?.time) ?? (answer.endedAt || undefined),
     endedAtExact: storedAt !== undefined,
-    stopResult: stopFailure ? "Failed" : answer.stopResult || (outcomeOf(endCause) === "Failed" ? "None" : "Unknown"),
+    stopResult: stopFailure ? "Failed" : answer.stopResult || unseenStop,
     stopFailure,
     stopExitCode: answer.stopExitCode || (stopFailure && ending?.exitCode),
   };

@@ -90,7 +90,9 @@ export class ObservedEnds {
       // A server's ending is only about its last match. A reused server's failed stop is recorded after that match.
       const ending = last && (last.inMatch ? keyOf(last) === key : last.matchUid === match.matchUid) ? last : undefined;
       const end = decideMatchEnd({ answer, ending, seen: match.end });
-      return { match, end, summary: describeMatchEnd(end, ending), hasFailed: hasMatchFailed(end, ending) };
+      // Only a watch sees the exit after a normal end, so `why` would not show it.
+      const shown = end.outcome !== "Failed" && ending?.exitCode === 0 ? { ...ending, exitCode: undefined } : ending;
+      return { match, end, summary: describeMatchEnd(end, shown), hasFailed: hasMatchFailed(end, ending) };
     });
   }
 }

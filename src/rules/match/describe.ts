@@ -17,9 +17,9 @@ export function describeMatch(server: GameServer): LoggedMatch {
 export function matchEnd(server: GameServer, later: GameServer | undefined, time: number): MatchEnd | undefined {
   const match = { names: namesOf(server), server };
   if (goesOn(match, later)) return undefined;
-  const { reason, endedBy } = endOf(match, later);
+  const { reason, endedBy, endedAt: storedTime } = endOf(match, later);
   const failed = reason === "Unhealthy" || (reason !== "Unknown" && reason !== "Replaced" && isFailure(reason));
-  return { time, reason, endedBy, failed };
+  return { time, storedTime, reason, endedBy, failed };
 }
 
 /** Extracts the server's UID, with which a match UID starts. */
