@@ -18,6 +18,7 @@ import { onPath } from "#tests/process-harness/on-path.ts";
 import { childrenOf, isAlive, killAll, processesOf } from "#tests/process-harness/processes.ts";
 import { playDebianGames, uploadBelowLaunchers } from "./debian-games.ts";
 import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
+import { playLostExitCodes } from "./lost-exit-code.ts";
 import { type Game, writeFiles } from "./run-table.ts";
 
 const cluster = useCluster("--no-quick-start");
@@ -34,6 +35,7 @@ async function start(cleanup: AsyncDisposableStack, script: string, more: Partia
 }
 
 playDebianGames(options);
+playLostExitCodes(options, [process.execPath, join(ROOT, "dist/wrap.mjs")]);
 uploadBelowLaunchers(options);
 
 test("postStart runs once, and what it starts lasts as long as the container", async () => {

@@ -14,7 +14,9 @@ export type Outcome =
   /** Something outside the game took its node or its Pod away. */
   | "Disrupted"
   /** Stadion or a user removed the server. */
-  | "Cancelled";
+  | "Cancelled"
+  /** It may have finished or crashed. */
+  | "Unknown";
 
 const reason = (outcome: Outcome, summary: string) => ({ outcome, summary });
 
@@ -51,6 +53,7 @@ export const END_REASONS = {
   Abandoned: reason("Cancelled", "The game shut down after an allocation whose caller had left"),
   Restored: reason("Cancelled", "The cluster was restored from a backup, which does not hold running games"),
   Deleted: reason("Cancelled", "The GameServer or its owner was deleted"),
+  ExitCodeLost: reason("Unknown", "The game finished or crashed, and its start script lost the exit code"),
 } as const;
 export type EndReason = keyof typeof END_REASONS;
 
@@ -78,6 +81,7 @@ interface Ended {
  */
 export function isFailedMatch({ reason, inMatch, exitCode, matchEndCause }: Ended): boolean {
   if (!inMatch || reason === "MaxAllocatedSeconds" || reason === "ClusterStopped") return false;
+  if (reason === "ExitCodeLost") return false;
   // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
   if (reason === "Crashed") return exitCode !== 0 || matchEndCause === "LaunchFailed";
   if (reason === "ClaimTimeout" || reason === "Unhealthy") return true;
@@ -86,7 +90,7 @@ export function isFailedMatch({ reason, inMatch, exitCode, matchEndCause }: Ende
 
 /** True for the reasons that leave a GameServerRecord. A failed stop and a failed match leave one too. */
 export const isFailure = (endReason: EndReason): boolean =>
-  END_REASONS[endReason].outcome === "Failed" || END_REASONS[endReason].outcome === "Disrupted";
+  END_REASONS[endReason].outcome !== "Completed" && END_REASONS[endReason].outcome !== "Cancelled";
 
 /** The reason that was stored by the write that ended the server. Unknown values are ignored. */
 export function storedEndReason({ metadata }: GameServer): EndReason | undefined {

@@ -41,6 +41,7 @@ export function formatExplanation(
   ];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
+  hints.push(...fileLines(found));
   if (found.kind === "GameServer" && found.hasLog)
     hints.push(`Full log: ${stadion} logs ${name}${namespaceFlag(namespace)}`);
   if (found.kind === "Match") hints.push(matchLogHint(found, stadion));
@@ -68,6 +69,15 @@ function diagnosisLines(found: FleetExplanation, stadion: string): string[] {
 }
 
 const OWN_LINES: readonly CauseReason[] = ["BadNode", "ReplacedServer"];
+
+function fileLines(found: ServerExplanation | FleetExplanation | MatchExplanation): string[] {
+  const { files } = found;
+  if (!files) return [];
+  const title = `Files that ${found.kind === "Fleet" ? oneLine(found.failures[0]?.gameServerName ?? "") : "the game"} wrote`;
+  if (!files.folder) return [`${title}: not kept, to save space`];
+  const omitted = files.omitted > 0 ? ` (${files.omitted} more did not fit)` : "";
+  return [`${title}: ${printable(shellWord(files.folder))}${omitted}`];
+}
 
 function adviceLines(found: ServerExplanation | FleetExplanation | MatchExplanation): string[] {
   if (found.kind === "Fleet" && found.fixedPort) return [`Cause: ${FIXED_PORT}. ${oneLine(found.fixedPort)}`];

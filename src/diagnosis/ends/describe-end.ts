@@ -24,6 +24,7 @@ const WITHOUT_MATCH_CLAUSE = [
   "ClaimTimeout",
   "Abandoned",
   "Restored",
+  "ExitCodeLost",
 ];
 
 function summaryOf({ reason, inMatch, lastState }: Cause): string {

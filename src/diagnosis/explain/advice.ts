@@ -1,6 +1,6 @@
 /** What to try after a game server has failed. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import type { StopFailure } from "#api/core/container-exit.ts";
+import { EXIT_CODE_LOST, type StopFailure } from "#api/core/container-exit.ts";
 import { STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import { loadAdviceFor, parameterAdvice } from "../allocations/decide-match-cause.ts";
@@ -11,8 +11,12 @@ const READ_OUTPUT = `Read the game's output. If its last lines are missing, the 
 const NORMAL_EXIT_CODES =
   "You can instead list the exit code in launch.normalExitCodes or the wrapper's --normal-exit-codes, but a match that crashes or is killed with that code then counts as Completed.";
 
+const PASS_ON_EXIT_CODE =
+  'Remove "kill 0" from the start script. Start each background program with "./helper & helper=$!". After the game, run "code=$?; kill $helper || true; exit $code". Replace the stop target Command with Game unless the script passes TERM on, or the game cannot save.';
+
 const BY_REASON: Partial<Record<EndReason, string>> = {
   Crashed: `${READ_OUTPUT} A game that ends on purpose must call Shutdown() or exit with 0. ${NORMAL_EXIT_CODES}`,
+  ExitCodeLost: PASS_ON_EXIT_CODE,
   OutOfMemory: "Raise resources.limits.memory of the game's container, or look for a leak.",
   HealthTimeout: "Look for a hang, and check that the game calls Health() within health.periodSeconds.",
   NeverReady: "The game must call Ready() and keep running. If it loads slowly, raise health.initialDelaySeconds.",
@@ -35,7 +39,7 @@ const BY_REASON: Partial<Record<EndReason, string>> = {
 
 const CRASHED_IDLE = `The game had no match, so check its build, arguments and files. ${READ_OUTPUT}`;
 
-const DEBUG = `${READ_OUTPUT} If there is no stack trace, enable core dumps or a crash reporter, and use a build with symbols. Write dumps to a volume or a folder outside the build, or upload them, because a server's own files are deleted with it.`;
+const DEBUG = `${READ_OUTPUT} If there is no stack trace, enable core dumps or a crash reporter, and use a build with symbols. On Kubernetes, write dumps to a volume or upload them, because a server's own files are deleted with it.`;
 const MEMORY_FAULT = `The game's native code accessed invalid memory. ${DEBUG}`;
 
 /** A game that dies of a signal did not choose its exit code. */
@@ -85,5 +89,6 @@ export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   if (parameters && BESIDES_PARAMETERS[reason]) return `${parameterAdvice(parameters)}. ${BESIDES_PARAMETERS[reason]}`;
   if (reason === "LoadTimeout") return `${loadAdviceFor(fleet)}.`;
   if (reason !== "Crashed") return BY_REASON[reason] ?? (failure.stopExitCode ? STOPPED_BY_SIGNAL : undefined);
+  if (exitCode === EXIT_CODE_LOST) return `${READ_OUTPUT} Its script has lost the exit code. ${PASS_ON_EXIT_CODE}`;
   return BY_SIGNAL.get(signal) ?? (inMatch === false ? CRASHED_IDLE : BY_REASON.Crashed);
 }

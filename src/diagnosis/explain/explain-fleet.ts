@@ -22,6 +22,7 @@ import { portAdvice } from "../host/game-ports.ts";
 import { fleetKeyOf, type Problem, type Unchecked } from "../problems/problem.ts";
 import { optional, type Source } from "../source.ts";
 import { type Explanation, explainServer } from "./explain.ts";
+import { keptFilesOf } from "./kept-files.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
 import { fleetRemedy } from "./remedy.ts";
 import { warningsOfFleet } from "./warnings.ts";
@@ -93,6 +94,7 @@ export async function explainFleet(
     ...explainedBy(fleetRemedy(facts, failures), limit && { advice: `${limit.summary}. ${limit.advice}` }),
     fixedPort: checks.fixedPorts?.get(key),
     output,
+    files: await keptFilesOf(source, first?.gameServerUID),
   };
 }
 

@@ -8,6 +8,7 @@ import { type FoundMatch, serverOf } from "../ends/find-match.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { describeDrain, type Explanation } from "./explain.ts";
+import { keptFilesOf } from "./kept-files.ts";
 import { explainedBy, explainLimit } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
@@ -45,6 +46,8 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     ...((await wasUnplayed(source.client, match)) && UNPLAYED),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
+    // A reused server may have failed in a later match.
+    files: await keptFilesOf(source, ending?.gameServerUID),
   };
   return explainedBy(found, cause && explainLimit(cause, log.output));
 }

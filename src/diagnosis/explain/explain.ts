@@ -23,6 +23,7 @@ import { endingOfEvents, failedStopIn } from "../ends/event-ending.ts";
 import { lastMatchEnd } from "../ends/find-match.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
+import { type KeptFiles, keptFilesOf } from "./kept-files.ts";
 import { describeLaunch } from "./launch.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
 import { type Remedy, serverRemedy } from "./remedy.ts";
@@ -40,6 +41,8 @@ export interface Explanation extends Remedy, Warnings {
   readonly summary: string;
   /** The last lines of an ended server, or of a fleet's first failure. */
   readonly output?: string | undefined;
+  /** What that server wrote in its copied build. */
+  readonly files?: KeptFiles | undefined;
 }
 
 export interface ServerExplanation extends Explanation {
@@ -97,6 +100,7 @@ export async function explainServer(
     labels: server?.metadata.labels ?? log?.labels,
     timeline: timelineOf(server, ending, events),
     output: ending?.output ?? (tail || undefined),
+    files: await keptFilesOf(source, uid),
     ...warningsIn(events),
     hasLog: tail !== undefined,
   } as const;

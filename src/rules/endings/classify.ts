@@ -3,6 +3,7 @@
 import { SAFE_TO_EVICT_LABEL, SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady, isDeletable, isDevelopment, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
@@ -66,6 +67,7 @@ export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | u
 export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer): boolean =>
   (END_REASONS[reason].outcome !== "Failed" || reason === "MaxAllocatedSeconds") &&
   reason !== "TestPassed" &&
+  reason !== "ExitCodeLost" &&
   reason !== "SdkStreamLost" &&
   !isBeforeReadyCall(lastSeen);
 
@@ -140,6 +142,11 @@ function failure(before: GameServer | undefined, after: GameServer, pod: Pod | u
   if (exit?.reason === "OOMKilled") return "OutOfMemory";
   // Many games exit when a health ping fails.
   if (before && isDeletable(before) && isDisconnected(before)) return "SdkStreamLost";
+  if (exit?.exitCode === EXIT_CODE_LOST) {
+    if (missedPings) return "HealthTimeout";
+    // Only a game that has loaded its match may have finished.
+    if ((!before || isInMatch(before)) && !isLaunching(after)) return "ExitCodeLost";
+  }
   // The liveness probe stops a game that has missed its pings.
   if (exit && exit.exitCode !== 0 && !(missedPings && isStop(exit))) return "Crashed";
   if (before && isBeforeReadyCall(before)) return "NeverReady";

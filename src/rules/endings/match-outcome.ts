@@ -5,13 +5,11 @@ import { isLaunching } from "../gameserver/launch.ts";
 
 /** Why a match ended, as exactly as is known. `Unhealthy` means that no cause was stored. */
 export type EndCause = EndReason | "Unhealthy" | "Replaced" | "Unknown";
-export type MatchOutcome = Outcome | "Unknown";
+export type MatchOutcome = Outcome;
 
 export const isEndReason = (text: string): text is EndReason => Object.hasOwn(END_REASONS, text);
 
 /** A newer controller may store a cause that this version does not know. */
-export function outcomeOf(cause: EndReason): Outcome;
-export function outcomeOf(cause: string): MatchOutcome;
 export function outcomeOf(cause: string): MatchOutcome {
   // A working game reaches this limit too, if its players stay or never came.
   if (cause === "MaxAllocatedSeconds") return "Cancelled";

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { FREECIV, MINETEST, playDebianGames, uploadBelowLaunchers } from "#tests/game-table/debian-games.ts";
 import { allocate, applyFleet, inCluster, stadionOn } from "#tests/game-table/in-cluster.ts";
+import { playLostExitCodes } from "#tests/game-table/lost-exit-code.ts";
 import { runTable, writeFiles } from "#tests/game-table/run-table.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
@@ -22,6 +23,7 @@ describe("Debian's games", () => {
   playDebianGames(options);
   uploadBelowLaunchers(options);
 });
+describe("a lost exit code", () => playLostExitCodes(options, ["/usr/local/bin/node", "/app/wrap.mjs"]));
 describe("a Pod", () => runTable("Pod", inCluster(options)));
 
 test.concurrent.for([

@@ -3,6 +3,7 @@
  *
  * @module-tag slow
  */
+import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ROOT, useCluster } from "#tests/process-harness/cluster.ts";
@@ -85,3 +86,25 @@ test.runIf(process.platform === "linux")("a game that shares its wrapper's outpu
   await cluster.stadion([...flags, process.execPath, "-e", game]);
   await eventually(async () => expect(await cluster.stadion("logs fleet/burst --tail 5")).toContain("wrote 1000000"));
 });
+
+test.runIf(process.platform === "linux")(
+  "a match that ends with kill 0 is Unknown, and why names its files",
+  async () => {
+    const [build, over] = [join(cluster.home, "build"), join(cluster.home, "over")];
+    mkdirSync(build);
+    writeProgram(join(build, "start"), `#!/bin/sh\nsleep 600 &\n./game\nkill 0\n`);
+    writeProgram(
+      join(build, "game"),
+      `#!/bin/sh\necho up\nuntil [ -e ${over} ]; do sleep 0.1; done\nrmdir ${over}\n: >crash.dmp\nexit 3\n`,
+    );
+    await cluster.stadion(`run --name dumps --copy ${build} --ready-on-log up -- ./start`);
+    const { gameServerName } = JSON.parse(await cluster.stadion("allocate dumps --match-id dumps -o json")).status;
+    mkdirSync(over);
+    expect(await endOf("dumps")).toBe("Unknown ExitCodeLost");
+    for (const subject of [gameServerName, "dumps", "--match-id dumps"])
+      await eventually(async () => {
+        const why = await cluster.stadion(`why ${subject}`);
+        expect(readdirSync(/ wrote: (.*)/.exec(why)?.[1] ?? why)).toEqual(["crash.dmp"]);
+      });
+  },
+);
