@@ -20,8 +20,11 @@ socket.on("message", async (datagram, { address, port }) => {
   const text = datagram.toString();
   await call("gameserver", {}, '"Allocated"');
   if (text === "ready" || text === "shutdown") return socket.send(text, port, address, () => call(text, POST));
-  console.log(text === "flood" ? `${"x".repeat(1023)}\n`.repeat(11_000) : text);
-  socket.send(text, port, address, () => text === "crash" && process.exit(3));
+  const output = text === "flood" ? `${"x".repeat(1023)}\n`.repeat(11_000) : text;
+  // Node.js queues what a pipe cannot take at once.
+  process.stdout.write(`${output}\n`, () =>
+    socket.send(text, port, address, () => text === "crash" && process.exit(3)),
+  );
 });
 process.on("SIGTERM", () => {
   console.log("saved");
