@@ -15,7 +15,7 @@ export function playLostExitCodes(cluster: ClusterOptions, wrapper: readonly str
   test.concurrent.for([
     { name: "kill 0", script: KILLS_GROUP, end: UNKNOWN },
     { name: "kill 0 with the target Command", script: KILLS_GROUP, launch: { stopTarget: "Command" }, end: UNKNOWN },
-    { name: "kill 0 below the wrapper", script: KILLS_GROUP, before: wrapped, end: UNKNOWN },
+    { name: "kill 0 below the wrapper", script: KILLS_GROUP, isWrapped: true, end: UNKNOWN },
     {
       name: "kill 0 with 143 as normal",
       script: KILLS_GROUP,
@@ -28,8 +28,8 @@ export function playLostExitCodes(cluster: ClusterOptions, wrapper: readonly str
     const { script, end } = row;
     const folder = writeFiles({ script }, cleanup);
     const launch = { readyOnPort: "game", ...("launch" in row && row.launch) };
-    const command = [...("before" in row ? row.before : []), `${folder}/start`];
-    const spec = { launch: "before" in row ? undefined : launch };
+    const command = [...("isWrapped" in row ? wrapped : []), `${folder}/start`];
+    const spec = { launch: "isWrapped" in row ? undefined : launch };
     const fleet = await applyFleet(cluster, { name: "", script, folder, command, graceSeconds: 5, spec }, cleanup);
     const { address } = await allocate(cluster, fleet, fleet);
     await askUdp(address, "crash");
