@@ -3,7 +3,7 @@ import { findInstallation } from "#local/installation.ts";
 import { userPath } from "#local/user-path.ts";
 import packageJson from "../../package.json" with { type: "json" };
 import { ClusterHost } from "./host.ts";
-import { decode, type HostRequest, respond } from "./protocol.ts";
+import { decode, encode, type HostRequest, withinLimit } from "./protocol.ts";
 
 const [, , dataDir] = process.argv;
 if (dataDir === undefined || !process.send) throw new Error("this program is internal to start()");
@@ -15,7 +15,7 @@ const host = new ClusterHost({
 });
 process.on("message", async (text: string) => {
   const response = await host.handle(decode<HostRequest>(text));
-  respond(response, (encoded) => process.send?.(encoded, undefined, undefined, () => {}));
+  process.send?.(encode(withinLimit(response)), undefined, undefined, () => {});
 });
 if (process.connected)
   await new Promise((resolve) => {

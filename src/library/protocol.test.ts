@@ -1,13 +1,10 @@
 import { expect, test } from "vitest";
-import { decode, type HostResponse, respond } from "./protocol.ts";
+import { withinLimit } from "./protocol.ts";
 
-const tooLong = (): string => "x".repeat(2 ** 30);
+const listOf = (text: string) => ({ id: 7, result: Array(10).fill({ text: text.repeat(50_000), count: 1n }) });
 
-test.for([
-  ["to encode", { toJSON: tooLong }],
-  ["to send", "result"],
-])("a result that is too long %s fails only its own call", ([, result]) => {
-  const sent: HostResponse[] = [];
-  respond({ id: 7, result }, (text) => sent.push(decode(text.includes('"result"') ? tooLong() : text)));
-  expect(sent).toEqual([{ id: 7, error: { code: "Refused", message: expect.stringContaining("500 MB") } }]);
+test("a list that is too long as it is sent fails only its own call", () => {
+  expect(withinLimit(listOf("x"), 1e6)).toEqual(listOf("x"));
+  const error = { code: "Refused", message: expect.stringContaining("1 MB") };
+  expect(withinLimit(listOf('"'), 1e6)).toEqual({ id: 7, error });
 });

@@ -30,15 +30,21 @@ export function encode(message: HostRequest | HostResponse): string {
   return JSON.stringify(message, (_key, value) => (typeof value === "bigint" ? { $bigint: String(value) } : value));
 }
 
-/** Sends an error in place of a response that exceeds V8's longest string, here or when `send` quotes it. */
-export function respond(response: HostResponse, send: (encoded: string) => void): void {
-  try {
-    send(encode(response));
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    const message = "the result exceeds the limit of about 500 MB: use a selector, or get the objects by name";
-    send(encode({ id: response.id, error: { code: "Refused", message } }));
+/** A little less than V8's longest string. */
+const MAX_LIST_LENGTH = 500_000_000;
+
+/** Replaces a list that is too long to send with an error. It measures first, because V8 can abort on a longer string. */
+export function withinLimit(response: HostResponse, limit = MAX_LIST_LENGTH): HostResponse {
+  const { id, result } = response;
+  let length = 0;
+  for (const item of Array.isArray(result) ? result : []) {
+    // `process.send` quotes the text once more.
+    length += JSON.stringify(encode(item)).length;
+    if (length <= limit) continue;
+    const message = `the list exceeds the limit of ${limit / 1e6} MB: use a selector, or get the objects by name`;
+    return { id, error: { code: "Refused", message } };
   }
+  return response;
 }
 
 export function decode<T extends HostRequest | HostResponse>(text: string): T {
