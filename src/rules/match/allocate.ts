@@ -30,7 +30,7 @@ import { MATCH_LABEL, MAX_HOSTED_LENGTH, matchIdIn, matchLabelOf, UNNAMED, world
 import { type PendingClaim, readMatch } from "./read.ts";
 import { requestedRecord } from "./requested.ts";
 import { replacedRecord } from "./reset.ts";
-import { allocationIdOf } from "./write-ids.ts";
+import { allocationBeforeJoins, allocationIdOf, JOINED_ALLOCATION_ANNOTATION } from "./write-ids.ts";
 
 type Request = GameServerAllocationSpec;
 
@@ -75,8 +75,8 @@ export function allocate(server: GameServer, request: Request, now: number, nonc
 }
 
 /**
- * Returns the server after players have joined its match without changing it. This is an allocation, so it cancels a `Ready()`
- * that has not seen it. Whatever depends on the last allocation's time is therefore written again.
+ * Returns the server after players have joined its match without changing it. This is an allocation, so whatever depends
+ * on the last allocation's time is written again.
  */
 export function addPlayers(server: GameServer, holdSeconds: number, now: number): GameServer {
   const match = readMatch(server);
@@ -88,6 +88,7 @@ export function addPlayers(server: GameServer, holdSeconds: number, now: number)
     labels: { [ABANDONED_LABEL]: undefined },
     annotations: {
       [LAST_ALLOCATED_ANNOTATION]: stamp,
+      [JOINED_ALLOCATION_ANNOTATION]: [stamp, allocationBeforeJoins(server)].join(),
       // A match without a UID is named by its start, even if that is unknown.
       [MATCH_START_ANNOTATION]: `${timestamp(match.startedAt ?? 0)}/${stamp}`,
       ...(keepsIds && { [HOSTED_ANNOTATION]: [uid, stamp, ...hosted.labels].join() }),

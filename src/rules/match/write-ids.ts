@@ -3,6 +3,7 @@ import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ALLOCATION_WRITES_ANNOTATION, SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "./keys.ts";
 
+export const JOINED_ALLOCATION_ANNOTATION = "stadion.dev/joined-allocation";
 type Annotations = Readonly<Record<string, string>> | undefined;
 
 /** The ID of the allocation that the annotations describe. IDs are only compared for equality. */
@@ -14,6 +15,17 @@ export function allocationIdOf(annotations: Annotations): string {
 /** The ID of the server's latest allocation, if it is Allocated. */
 export const currentAllocation = ({ metadata, status }: GameServer): string | undefined =>
   status?.state === "Allocated" ? allocationIdOf(metadata.annotations) : undefined;
+
+/**
+ * Like `currentAllocation`, but leaves out the calls of `JoinMatch`, which only hold seats. An allocator of 0.11.0 or earlier
+ * does not update the record, so its joins count.
+ */
+export function allocationBeforeJoins(server: GameServer): string | undefined {
+  const { annotations } = server.metadata;
+  const [stamp, id] = annotations?.[JOINED_ALLOCATION_ANNOTATION]?.split(",") ?? [];
+  const current = currentAllocation(server);
+  return current && id && stamp === annotations?.[LAST_ALLOCATED_ANNOTATION] ? id : current;
+}
 
 /** True if the server's latest allocation is neither `seen` nor the game's own, which precedes its later calls. */
 export function hasUnseenAllocation(gameServer: GameServer, seen: string | undefined): boolean {

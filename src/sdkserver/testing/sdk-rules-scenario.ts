@@ -5,6 +5,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
+import { applyJoin } from "#rules/allocation/join-match.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { hasHadSeats, heldValues, seatHolds } from "#rules/match/seats.ts";
@@ -29,6 +30,7 @@ const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, a
 
 const step = fc.oneof(
   weighted(5, fc.record({ do: kind("request"), party, seconds: fc.constantFrom(1, 1, 3, 30) })),
+  weighted(3, fc.record({ do: kind("join"), party, seconds: fc.constantFrom(1, 3) })),
   weighted(6, fc.record({ do: kind("arrive"), name })),
   weighted(4, fc.record({ do: kind("leave"), name })),
   weighted(1, fc.record({ do: kind("replace"), keep: fc.uniqueArray(name, { maxLength: 1 }) })),
@@ -78,6 +80,8 @@ class Evening {
   #isRestoring = false;
   /** The ID of the last allocation. */
   #allocation = allocationIdOf({});
+  /** The IDs of the last allocation that was no join, and of the joins since. */
+  #sinceRequest = [this.#allocation];
 
   /** `isWarned` gives the server a drain warning, so that deletions are written sooner. */
   constructor(diskMs: number, isWarned: boolean) {
@@ -121,7 +125,8 @@ class Evening {
     const { api, clock, session } = this.#sdk;
     switch (step.do) {
       case "request":
-        return this.#request(step.party, step.seconds);
+      case "join":
+        return this.#request(step.party, step.seconds, step.do === "join");
       case "arrive":
         return this.#arrive(step.name);
       case "leave":
@@ -137,7 +142,7 @@ class Evening {
       case "reopen":
         return this.#resize((seen) => BigInt(Math.max(Number(CAPACITY), playersOf(seen).length)));
       case "ready":
-        this.#rules.askedToLeave(await this.#isInformed(), this.#appending);
+        this.#rules.askedToLeave(await this.#isInformed(this.#sinceRequest), this.#appending);
         return this.#finish(session.ready());
       case "score":
         this.#rules.scored();
@@ -167,8 +172,9 @@ class Evening {
     }
   }
 
-  #request(addValues: readonly string[], holdSeconds: number): void {
+  #request(addValues: readonly string[], holdSeconds: number, isJoin: boolean): void {
     const before = this.#stored;
+    if (isJoin && before.status?.state !== "Allocated") return;
     const lists = { players: { addValues, holdSeconds } };
     const isGranted = seatsMatcher({ lists })?.(before) === true;
     this.broken.push(...brokenBySelection(observe(before), addValues, isGranted));
@@ -176,15 +182,19 @@ class Evening {
     const writes = [`replica.${this.#sdk.clock.monotonic().toString(36)}`];
     const spec = { lists, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
-    this.#rules.scored();
+    if (!isJoin) this.#rules.scored();
     for (const each of addValues) {
-      this.#rules.granted(each, holdSeconds, playersOf(before).includes(each) && !held.includes(each));
+      this.#rules.granted(each, holdSeconds, playersOf(before).includes(each) && !held.includes(each), isJoin);
       const isHere = this.#appending.has(each) || this.#rules.player(each).isIn !== "no";
       if (this.#appending.has(each) || (isHere && this.#unwritten.has(each))) this.#rules.countsAsArrived(each);
     }
-    const allocated = applyAllocation(before, spec, this.#sdk.clock.now(), featureGates()).gameServer;
+    const now = this.#sdk.clock.now();
+    const { gameServer: allocated } = isJoin
+      ? applyJoin(before, { players: addValues, list: "players", holdSeconds }, now)
+      : applyAllocation(before, spec, now, featureGates());
     const gameServer = transition(allocated, { type: "MarkAllocatorWrite", writes, attempts: [] });
     this.#allocation = allocationIdOf(gameServer.metadata.annotations);
+    this.#sinceRequest = [...(isJoin ? this.#sinceRequest : []), this.#allocation];
     this.#sdk.api.create(gameServer);
   }
 
@@ -273,9 +283,9 @@ class Evening {
     this.#sdk.restart();
   }
 
-  async #isInformed(): Promise<boolean> {
+  async #isInformed(allocations?: readonly string[]): Promise<boolean> {
     const { metadata } = await this.#sdk.session.read(this.#signal);
-    return allocationIdOf(metadata.annotations) === this.#allocation;
+    return (allocations ?? [this.#allocation]).includes(allocationIdOf(metadata.annotations));
   }
 
   /** Runs the clock until the call has returned. */

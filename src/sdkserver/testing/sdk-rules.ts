@@ -72,13 +72,13 @@ export class SdkRules {
     return this.#now() < this.player(name).seatUntil;
   }
 
-  /** An allocation succeeded. It starts or continues the match, whatever the game asked for before. */
-  granted(name: string, seconds: number, wasConfirmed: boolean): void {
+  /** An allocation succeeded. It starts or continues the match, whatever the game asked for before. A join only postpones a `Ready()`. */
+  granted(name: string, seconds: number, wasConfirmed: boolean, isJoin: boolean): void {
     const player = this.player(name);
     player.isReturning = wasConfirmed || player.isIn === "yes" || (this.hasSeat(name) && player.isReturning);
     player.seatUntil = Math.max(player.seatUntil, this.#now() + seconds * 1000);
     player.isInvited = true;
-    this.#match = "running";
+    if (!isJoin) this.#match = "running";
   }
 
   /** An append that saw no hold counts as the arrival for any request that is stored before it. */
@@ -130,7 +130,7 @@ export class SdkRules {
     if (!player.isReturning && !player.hasLeft) player.seatUntil = 0;
   }
 
-  /** The game called `Ready()`. The call is dropped if the SDK server has missed an allocation, and waits for held seats. */
+  /** The game called `Ready()`. The call is dropped if the SDK server has missed an allocation other than a join, and waits for held seats. */
   askedToLeave(isInformed: boolean, appending: ReadonlySet<string>): void {
     if (!isInformed) return;
     this.#lastCall++;

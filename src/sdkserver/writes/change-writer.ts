@@ -18,7 +18,7 @@ import { RpcError } from "#net/grpc/rpc-error.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { requestedSince } from "#rules/match/requested.ts";
 import { hasHoldSince } from "#rules/match/seats.ts";
-import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
+import { allocationBeforeJoins, currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, hasSameValues, isCountsChange, turnsPlayersAway } from "../counts/decide-counts.ts";
@@ -66,7 +66,7 @@ export interface ChangeWriterOptions {
   readonly onDropped: (event: WriteEvent) => void;
 }
 
-export type SeenAllocation = Pick<StoredChanges, "seenAllocation">;
+export type SeenAllocation = Pick<StoredChanges, "seenAllocation" | "seenBeforeJoins">;
 
 /** An immediate write usually completes within this time, which avoids a journal save. */
 const JOURNAL_AFTER_MS = 50;
@@ -100,6 +100,7 @@ export class ChangeWriter {
   /** A lower bound on the bytes that the game may still add. */
   #freeBytes = 0;
   #seenAllocation: string | undefined;
+  #seenBeforeJoins: string | undefined;
   /** What had been seen before that allocation, and until when. */
   #earlier: { readonly seen: SeenAllocation; readonly until: number } | undefined;
   #seenVersion: string | undefined;
@@ -119,6 +120,7 @@ export class ChangeWriter {
     this.#lastSerial = restored.serial;
     this.#waitingSince = options.clock.monotonic();
     this.#seenAllocation = restored.seenAllocation;
+    this.#seenBeforeJoins = restored.seenBeforeJoins;
     this.#seenVersion = restored.seenVersion;
     this.#hadOwnValues = restored.hadOwnValues ?? false;
     this.#hasSavedRun = restored.run !== undefined;
@@ -240,7 +242,8 @@ export class ChangeWriter {
   }
 
   get seen(): SeenAllocation {
-    return this.#seenAllocation === undefined ? {} : { seenAllocation: this.#seenAllocation };
+    const [seenAllocation, seenBeforeJoins] = [this.#seenAllocation, this.#seenBeforeJoins];
+    return { ...(seenAllocation && { seenAllocation }), ...(seenBeforeJoins && { seenBeforeJoins }) };
   }
 
   /** Leaves out an allocation that was first seen in the last `ms`. */
@@ -282,8 +285,11 @@ export class ChangeWriter {
     if (!this.#pending.isEmpty && isUnseen()) this.#orderBefore(gameServer);
     this.#seenVersion = id && gameServer.metadata.resourceVersion;
     if (id === this.#seenAllocation) return;
-    this.#earlier = { seen: this.seen, until: this.#options.clock.monotonic() };
+    // A call that was held may follow the arrival of a join's player, so any join cancels it.
+    const { seenBeforeJoins: _, ...seen } = this.seen;
+    this.#earlier = { seen, until: this.#options.clock.monotonic() };
     this.#seenAllocation = id;
+    this.#seenBeforeJoins = allocationBeforeJoins(gameServer);
     // The ID of a finished match can stay on disk, because the next allocation has another.
     if (id !== undefined) this.#journal.onContentChanged();
   }

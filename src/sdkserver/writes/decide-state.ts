@@ -11,7 +11,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { POSTPONED_STATE_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { hasUnseenAllocation } from "#rules/match/write-ids.ts";
+import { allocationBeforeJoins, hasUnseenAllocation } from "#rules/match/write-ids.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
 import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 
@@ -56,7 +56,7 @@ export function decideState(
   }
   const message = `${call} takes effect when the held seats expire, unless a player arrives`;
   return {
-    postponed: [asked.state, asked.reservedForMs, asked.seenAllocation, JSON.stringify(seatLists(gameServer))].join(),
+    postponed: [asked.state, asked.reservedForMs, allocationBeforeJoins(gameServer), JSON.stringify(seatLists(gameServer))].join(),
     ...(requested && { event: { type: "Normal", reason: "SDKChangePostponed", message } }),
   };
 }
@@ -75,11 +75,12 @@ export function isClosedToPlayers(gameServer: GameServer, pending: readonly Orde
 
 /** What the game could not know when it asked to leave its match, if anything. */
 function objectionTo(
-  { seenAllocation, serial: askedAt = 0 }: Ordered<StateChange>,
+  { seenAllocation, seenBeforeJoins, serial: askedAt = 0 }: Ordered<StateChange>,
   gameServer: GameServer,
   pending: readonly Ordered<Change>[],
 ): string | undefined {
-  if (hasUnseenAllocation(gameServer, seenAllocation))
+  // The seats of a join postpone the call, so that the server is freed if its players never come.
+  if (hasUnseenAllocation(gameServer, seenAllocation) && allocationBeforeJoins(gameServer) !== seenBeforeJoins)
     return "the server was allocated, and the SDK server had not seen that at the time of the call";
   if (launchesOnAllocation(gameServer.spec) && gameServer.status?.state === "Allocated")
     return "a game that an allocation has started cannot host another match";
@@ -103,7 +104,7 @@ function postponedCall({ metadata, status }: GameServer): { call: StateChange; l
   if (status?.state !== "Allocated" || (state !== "RequestReady" && state !== "Reserved")) return undefined;
   const reservation = /^\d{1,13}$/.test(ms ?? "") && { reservedForMs: Number(ms) };
   return {
-    call: { type: "state", state, at: 0, ...reservation, ...(seenAllocation && { seenAllocation }) },
+    call: { type: "state", state, at: 0, ...reservation, ...(seenAllocation && { seenAllocation, seenBeforeJoins: seenAllocation }) },
     lists: parseNames(rest.join()),
   };
 }

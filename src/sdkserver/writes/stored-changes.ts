@@ -14,6 +14,8 @@ export interface StoredChanges {
   readonly changes: readonly PendingChange[];
   /** The ID of the last allocation seen. It applies to calls that arrive after a restart, before the GameServer has loaded. */
   readonly seenAllocation?: string;
+  /** The same without joins. */
+  readonly seenBeforeJoins?: string;
   /** The newest resource version seen with that allocation. */
   readonly seenVersion?: string;
   /** When the server was last seen idle, its counts or list values were not the template's. */
@@ -42,7 +44,7 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation, seenVersion, hadOwnValues, initial, run, launched } = saved ?? {};
+  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } = saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -52,6 +54,7 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
     serial: serial + RESTART_SERIAL_GAP,
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
+    ...(typeof seenBeforeJoins === "string" && { seenBeforeJoins }),
     ...(typeof seenVersion === "string" && { seenVersion }),
     ...(hadOwnValues === true && { hadOwnValues }),
     ...(Array.isArray(initial) && initial.every(isPendingChange) && { initial: initial.map(toChange) }),
@@ -69,12 +72,13 @@ export function initialState(): StoredChanges {
 
 /** As JSON; `restoredState` reads it. */
 export function storedAsJson(stored: StoredChanges): JsonObject {
-  const { id, serial, changes, seenAllocation, seenVersion, hadOwnValues, initial, run, launched } = stored;
+  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } = stored;
   return {
     id,
     serial,
     changes: changes as unknown as JsonValue,
     ...(seenAllocation && { seenAllocation }),
+    ...(seenBeforeJoins && { seenBeforeJoins }),
     ...(seenVersion && { seenVersion }),
     ...(hadOwnValues && { hadOwnValues }),
     ...(initial && { initial: initial as unknown as JsonValue }),
