@@ -68,9 +68,13 @@ export class FreshReads {
     return servers.filter(({ metadata }) => !label || metadata.labels?.[label] === value);
   }
 
-  /** The name of the server that the match ID's own idempotency key took, while the key is remembered. */
-  async serverOfKey({ namespace, fleet, matchId }: Query, signal: AbortSignal): Promise<string | undefined> {
-    const name = keyRecordName("server", matchKeyOf(namespace, fleet, matchId));
+  /** The name of the server that an idempotency key took, while the key is remembered. By default, that is the match ID's first key. */
+  async serverOfKey(
+    { namespace, fleet, matchId }: Query,
+    signal: AbortSignal,
+    key = matchKeyOf(namespace, fleet, matchId),
+  ): Promise<string | undefined> {
+    const name = keyRecordName("server", key);
     const [record] = await this.#read(ALLOCATIONKEYS, namespace, undefined, name, signal);
     return record?.spec.attempt?.gameServerName;
   }

@@ -33,7 +33,8 @@ test("a running match is found in the cache, long after its key has expired", as
   for (const fields of [match, { matchId: "m-1" }, { gameServerName, matchUid }])
     expect(await call("getMatch", fields)).toMatchObject(expected);
   expect((await call("listMatches", {})).matches).toMatchObject([expected]);
-  expect(requests).toEqual([]);
+  // Each lookup by ID checks its server.
+  expect(requests).toEqual(["get", "get"]);
   for (const other of [{ fleet: "duel" }, { namespace: "other" }, { matchId: "m-2" }, { gameServerName: "c" }])
     await expect(call("getMatch", { ...match, ...other })).rejects.toThrow("MATCH_NOT_FOUND");
 });

@@ -59,6 +59,7 @@ import {
   refusal,
   unavailable,
 } from "../service.ts";
+import { CacheChecks } from "./cache-checks.ts";
 import type { LocalEnds } from "./ends.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import type { Lookups } from "./joins.ts";
@@ -84,6 +85,7 @@ export class LocalMatches implements Handlers {
   readonly #admission: Admission;
   readonly #clock: Clock;
   readonly #misses: FreshReads;
+  readonly #checks: CacheChecks;
   readonly #confirmations: CallLimits;
   readonly #replacements: CallLimits;
   readonly #endings: CallLimits;
@@ -110,6 +112,7 @@ export class LocalMatches implements Handlers {
     this.#admission = admission;
     this.#clock = clock;
     this.#misses = new FreshReads(client, { slots: 4, perSecond: 50 }, clock);
+    this.#checks = new CacheChecks(client, clock);
     this.#confirmations = limits("confirm", 16, 400);
     this.#replacements = limits("replace", 16, 400);
     this.#endings = limits("end", 8, 100);
@@ -117,15 +120,24 @@ export class LocalMatches implements Handlers {
     this.#onAbandoned = onAbandoned;
   }
 
-  /** Returns a running match from the cache. Otherwise it asks the API server, because the cache may lag behind an allocation. */
+  /** Like `#find`, but checks that an ID has not left the server that the cache shows. */
   async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    const [cached] = currentOf(this.#cached(request), request).running;
+    const hasLeft = cached && (await this.#checks.hasLeft(request, cached, call));
+    return hasLeft
+      ? this.#best(request, await this.#readCurrent(request, this.#misses, call))
+      : this.#find(request, call);
+  }
+
+  /** Returns a running match from the cache. Otherwise it asks the API server, because the cache may lag behind an allocation. */
+  async #find(request: MatchRequest, call: MatchCall): Promise<Match> {
     const cached = currentOf(this.#cached(request), request);
     if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#best(request, cached);
     // An ID can start again, but a matchUid cannot.
     const found: Read =
       cached.ended.length > 0 && request.matchUid
         ? cached
-        : await this.#read(request, this.#misses, call).catch((error: unknown) => {
+        : await this.#readCurrent(request, this.#misses, call).catch((error: unknown) => {
             if (cached.ended.length === 0 || cached.ended.some(({ reason }) => reason === "Replaced")) throw error;
             return cached;
           });
@@ -142,7 +154,7 @@ export class LocalMatches implements Handlers {
 
   /** It needs no permission, so it shows only what `resolveMatch` does. */
   async locateMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
-    const { state, fleet, gameServerName, matchUid, generation, startedAt, endReason } = await this.getMatch(
+    const { state, fleet, gameServerName, matchUid, generation, startedAt, endReason } = await this.#find(
       request,
       call,
     );
@@ -154,7 +166,7 @@ export class LocalMatches implements Handlers {
     const reads = new FreshReads(this.#client, { slots: 8, perSecond: 200 }, this.#clock);
     return {
       cached: (request) => this.#cached(request),
-      read: (request, call) => this.#read(request, reads, call),
+      read: (request, call) => this.#readCurrent(request, reads, call),
       best: (request, found) => this.#best(request, found, false),
     };
   }
@@ -293,6 +305,17 @@ export class LocalMatches implements Handlers {
     return { ...match, matchId: request.matchId || match.matchId };
   }
 
+  /** Like `#read`. If the match has left all of those servers, it also looks for the next one. */
+  async #readCurrent(request: MatchRequest, reads: FreshReads, call: MatchCall): Promise<Read> {
+    const found = await this.#read(request, reads, call);
+    const { running, ended } = currentOf(found, request);
+    const gameServerName =
+      running.length === 0 && ended.length > 0 && (await this.#checks.nextServer(request, found, call));
+    if (!gameServerName) return found;
+    const next = await this.#read({ ...request, gameServerName }, reads, call);
+    return { running: [...found.running, ...next.running], ended: [...found.ended, ...next.ended] };
+  }
+
   /** Reads the match's servers from the API server. Rejects with `Refusal`. */
   async #read(request: MatchRequest, reads: FreshReads, { signal }: MatchCall): Promise<Read> {
     const servers = await reads.servers(request, signal).catch(unavailable);
@@ -334,7 +357,7 @@ export class LocalMatches implements Handlers {
     const requester = { namespace: request.namespace, fleets: `${request.namespace}/${request.fleet}`, spec: {}, call };
     for (let conflicts = 0; ; conflicts++) {
       call.signal.throwIfAborted();
-      const found = await this.#read(request, reads, call);
+      const found = await this.#readCurrent(request, reads, call);
       checkOneFleet(
         request,
         found.running.map(({ names }) => names),

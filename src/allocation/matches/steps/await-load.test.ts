@@ -49,7 +49,8 @@ test("the address is held back until the game has loaded, whatever its last matc
     address: "10.0.0.1",
     metadata: { annotations: { "agones.dev/sdk-code": "1234" } },
   });
-  expect(requests).toEqual(["update"]);
+  // The read is that of getMatch.
+  expect(requests).toEqual(["update", "get"]);
   await clock.advance(60_000);
   expect(await stateOf("a")).toBe("Allocated");
 });
