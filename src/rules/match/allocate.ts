@@ -15,6 +15,7 @@ import {
   CLAIM_KEY_ANNOTATION,
   CLAIM_WINDOW_ANNOTATION,
   HOSTED_ANNOTATION,
+  JOINED_ALLOCATION_ANNOTATION,
   KEYS,
   type Kind,
   LOAD_ANNOTATION,
@@ -30,7 +31,7 @@ import { MATCH_LABEL, MAX_HOSTED_LENGTH, matchIdIn, matchLabelOf, UNNAMED, world
 import { type PendingClaim, readMatch } from "./read.ts";
 import { requestedRecord } from "./requested.ts";
 import { replacedRecord } from "./reset.ts";
-import { allocationBeforeJoins, allocationIdOf, JOINED_ALLOCATION_ANNOTATION } from "./write-ids.ts";
+import { allocationBeforeJoins, allocationIdOf } from "./write-ids.ts";
 
 type Request = GameServerAllocationSpec;
 

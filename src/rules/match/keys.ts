@@ -124,6 +124,8 @@ export const ALLOCATION_WRITES_ANNOTATION = "stadion.dev/allocation-writes";
 export const ATTEMPTS_ANNOTATION = "stadion.dev/allocation-attempts";
 /** Changed only to give a server a new resource version, which makes every pending conditional write fail. */
 export const FENCE_ANNOTATION = "stadion.dev/allocation-fence";
+/** `LAST_ALLOCATED,ALLOCATION_ID`: the last allocation that was not a `JoinMatch`. Only such a join sets it. */
+export const JOINED_ALLOCATION_ANNOTATION = "stadion.dev/joined-allocation";
 /** The ID of an allocation that the game made itself, with `Allocate()`. */
 export const SDK_ALLOCATION_ANNOTATION = "stadion.dev/sdk-allocation";
 /** `WRITER.SERIAL` of the last SDK write. After a lost response or a restart, it keeps changes from being applied twice. */
@@ -164,6 +166,7 @@ const LABELS: Readonly<Record<string, KeyRule>> = {
 const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [CLAIM_WINDOW_ANNOTATION]: { lasts: "allocation", setBy: "transition" },
   [CLAIM_KEY_ANNOTATION]: { lasts: "allocation", setBy: "transition" },
+  [JOINED_ALLOCATION_ANNOTATION]: { lasts: "allocation", setBy: "transition", hidden: "always" },
 
   [MATCH_UID_ANNOTATION]: { lasts: "match", setBy: "transition" },
   [WORLD_ANNOTATION]: { lasts: "match", setBy: "transition" },

@@ -1,9 +1,13 @@
 /** Identifies the writes of allocators and SDK servers, so that each can order its own against the others without a clock. */
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ALLOCATION_WRITES_ANNOTATION, SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "./keys.ts";
+import {
+  ALLOCATION_WRITES_ANNOTATION,
+  JOINED_ALLOCATION_ANNOTATION,
+  SDK_ALLOCATION_ANNOTATION,
+  SDK_WRITE_ANNOTATION,
+} from "./keys.ts";
 
-export const JOINED_ALLOCATION_ANNOTATION = "stadion.dev/joined-allocation";
 type Annotations = Readonly<Record<string, string>> | undefined;
 
 /** The ID of the allocation that the annotations describe. IDs are only compared for equality. */

@@ -1,7 +1,7 @@
 /** A `JoinMatch` that is stored just after the game has called `Ready()`. */
 import { describe, expect, test } from "vitest";
 import { applyJoin } from "#rules/allocation/join-match.ts";
-import { JOINED_ALLOCATION_ANNOTATION } from "#rules/match/write-ids.ts";
+import { JOINED_ALLOCATION_ANNOTATION } from "#rules/match/keys.ts";
 import { openLobby } from "../testing/lobby-fixture.ts";
 
 /** A match whose game has called `Ready()`. */

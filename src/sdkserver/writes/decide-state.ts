@@ -56,7 +56,12 @@ export function decideState(
   }
   const message = `${call} takes effect when the held seats expire, unless a player arrives`;
   return {
-    postponed: [asked.state, asked.reservedForMs, allocationBeforeJoins(gameServer), JSON.stringify(seatLists(gameServer))].join(),
+    postponed: [
+      asked.state,
+      asked.reservedForMs,
+      allocationBeforeJoins(gameServer),
+      JSON.stringify(seatLists(gameServer)),
+    ].join(),
     ...(requested && { event: { type: "Normal", reason: "SDKChangePostponed", message } }),
   };
 }
@@ -104,7 +109,13 @@ function postponedCall({ metadata, status }: GameServer): { call: StateChange; l
   if (status?.state !== "Allocated" || (state !== "RequestReady" && state !== "Reserved")) return undefined;
   const reservation = /^\d{1,13}$/.test(ms ?? "") && { reservedForMs: Number(ms) };
   return {
-    call: { type: "state", state, at: 0, ...reservation, ...(seenAllocation && { seenAllocation, seenBeforeJoins: seenAllocation }) },
+    call: {
+      type: "state",
+      state,
+      at: 0,
+      ...reservation,
+      ...(seenAllocation && { seenAllocation, seenBeforeJoins: seenAllocation }),
+    },
     lists: parseNames(rest.join()),
   };
 }

@@ -15,6 +15,8 @@ export interface StateChange {
   readonly at: number;
   /** The ID of the allocation that the SDK server had seen at the request. Absent if there was none, and in older journals. */
   readonly seenAllocation?: string;
+  /** The same without joins, from `allocationBeforeJoins`. */
+  readonly seenBeforeJoins?: string;
   /** Duration of a reservation in milliseconds, counted from the write. Absent means indefinite. */
   readonly reservedForMs?: number;
   /** An allocation that replaced a pending Ready or Reserved, and so starts another match. */

@@ -44,7 +44,8 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } = saved ?? {};
+  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } =
+    saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -72,7 +73,8 @@ export function initialState(): StoredChanges {
 
 /** As JSON; `restoredState` reads it. */
 export function storedAsJson(stored: StoredChanges): JsonObject {
-  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } = stored;
+  const { id, serial, changes, seenAllocation, seenBeforeJoins, seenVersion, hadOwnValues, initial, run, launched } =
+    stored;
   return {
     id,
     serial,
