@@ -31,7 +31,9 @@ export class CacheChecks {
     const servers = await this.#check(query, call, (signal) =>
       this.#reads.servers({ ...query, gameServerName }, signal),
     );
-    return servers !== undefined && (!goesOn(match, servers[0]) || markOf(servers[0], query.matchId).replaced);
+    if (!servers) return false;
+    const [server] = servers;
+    return !server || !goesOn(match, server) || markOf(server, query.matchId).replaced;
   }
 
   /**
