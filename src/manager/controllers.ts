@@ -16,6 +16,7 @@ import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fle
 import { FleetCapacities } from "#controllers/fleetautoscaler/fleet-capacities.ts";
 import type { ResolveService } from "#controllers/fleetautoscaler/policy-server.ts";
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
+import { AddressGaps } from "#controllers/gameserver/address-gaps.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";
@@ -50,8 +51,8 @@ export interface ControllersOptions {
   readonly listeners?: PortAllocatorOptions["listeners"];
   /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
   readonly keepsFiles?: boolean | undefined;
-  /** True on the local cluster, where a new node address does not mean that a game has moved. */
-  readonly addressIsSetting?: boolean | undefined;
+  /** On the local cluster, its `--node-address`, or "" without one. A new address there does not mean that a game has moved. */
+  readonly addressSetting?: string | undefined;
   readonly workers: number;
   readonly pod: Omit<PodOptions, "gates">;
   readonly resolveService?: ResolveService;
@@ -119,22 +120,25 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const claimRecorder = recorderFor("claim-controller");
   warnOfKeptSeats({ ...shared, recorder: claimRecorder });
   warnOfSplitWorlds({ ...shared, recorder: claimRecorder });
+  const addressGaps = new AddressGaps({ informers, clock, addressSetting: options.addressSetting });
   const endings = new EndingTracker(shared);
   const controllers = [
     ...createGameServerControllers({
       ...shared,
       ports,
+      addressGaps,
       ...portSetting,
       pod: { ...pod, vacatedNode: () => consolidator?.node },
       finalUpdateOf: followDisruptedMatches(endings, informers.gameServers),
       recorder: recorderFor("gameserver-controller"),
     }),
-    ...createPodFollowers({ ...shared, product, recorderFor, addressIsSetting: options.addressIsSetting }),
+    ...createPodFollowers({ ...shared, product, recorderFor, addressIsSetting: options.addressSetting !== undefined }),
     createGameServerSetController({
       ...shared,
       product,
       nodeCounts,
       ports,
+      addressGaps,
       ...portSetting,
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),

@@ -12,6 +12,7 @@ import type { ContainerState, ContainerStatus, Pod, PodStatus } from "#api/core/
 import { NODES, PODS } from "#api/core/resources.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import { isNotFound } from "#api/meta/status.ts";
+import { AddressGaps } from "#controllers/gameserver/address-gaps.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
@@ -80,7 +81,7 @@ export class GameServerRig {
     const shared = { client, informers, gates, product, clock, log: silentLogger, workers: 8 };
     const pod = { gates, product, version: "1.2.3", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
     const controllers = [
-      ...createGameServerControllers({ ...shared, ports, pod, recorder }),
+      ...createGameServerControllers({ ...shared, ports, pod, recorder, addressGaps: new AddressGaps(shared) }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
     ];
     const abort = new AbortController();

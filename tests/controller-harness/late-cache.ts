@@ -57,7 +57,20 @@ export async function withLateCache(
   ports.follow(informers);
   const recorder = new FakeEventRecorder();
   const endings = new EndingTracker({ informers, clock, log });
-  const controller = create({ client, informers, endings, nodeCounts, ports, gates, recorder, clock, log, workers: 2 });
+  const addressGaps = { nodes: [] };
+  const controller = create({
+    client,
+    informers,
+    endings,
+    nodeCounts,
+    ports,
+    addressGaps,
+    gates,
+    recorder,
+    clock,
+    log,
+    workers: 2,
+  });
   const stop = new AbortController();
   const running = runGroups([Object.values(informers), [endings, controller]], stop.signal, log);
   onTestFinished(async () => {

@@ -5,6 +5,7 @@ import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { type Controller, createController } from "#kube/runtime/controller.ts";
 import { gameServerLimiter } from "#kube/runtime/rate-limiter.ts";
+import { BY_NODE } from "../informers.ts";
 import { isUnschedulable } from "./decide-step.ts";
 import { type GameServerOptions, GameServerReconciler } from "./reconciler.ts";
 
@@ -52,6 +53,13 @@ export function createGameServerControllers(options: GameServerOptions): readonl
       if (isNews(pod, old)) enqueueOwner(pod);
     },
     delete: enqueueOwner,
+  });
+  informers.nodes.addHandler({
+    update: (node, old) => {
+      if (deepEqual(node.status?.addresses, old.status?.addresses)) return;
+      for (const server of informers.gameServers.lister.byIndex(BY_NODE, node.metadata.name ?? ""))
+        if (server.status?.state === "RequestReady") enqueue(server);
+    },
   });
   return [main, creation, deletion];
 }

@@ -6,6 +6,9 @@ import type { Node, NodeAddress } from "#api/core/node.ts";
 /** `Replaced`: the node has a new address of the same type and IP family instead. A `Missing` one may still return. */
 export type AddressState = "Listed" | "Missing" | "Replaced";
 
+/** A cloud controller corrects the addresses in its next pass, which begins five minutes after the last one has ended. */
+export const ADDRESS_GAP_MS = 305_000;
+
 export const listsAddress = (addresses: readonly NodeAddress[], wanted: string | undefined): boolean =>
   addresses.some(({ address }) => address === wanted);
 
@@ -25,12 +28,33 @@ function familyOf(address: string): "IPv4" | "IPv6" | "DNS" {
   return address.includes(":") ? "IPv6" : "IPv4";
 }
 
-/** True if the node had only internal addresses when the server got its own, and now has an external one. */
+/**
+ * True if the node now has an external address that is better than any it had when the server got its own: its first, or its
+ * first one for IPv4, which more players can reach.
+ */
 export function hasGainedExternalAddress({ status }: GameServer, node: Node): boolean {
   const before = status?.addresses ?? [];
-  if (!listsAddress(before, status?.address) || before.some(isExternal)) return false;
-  const { primary, all } = addressOf(node);
-  return listsAddress(all.filter(isExternal), primary);
+  const { primary = "", all } = addressOf(node);
+  if (!listsAddress(before, status?.address) || !listsAddress(all.filter(isExternal), primary)) return false;
+  return before.filter(isExternal).every(({ address }) => familyOf(address) === "IPv6" && familyOf(primary) === "IPv4");
 }
+
+/** The external address that players got from the list `before`, if the node now has no external one of that family. */
+export function missingExternalAddress(before: readonly NodeAddress[] = [], node: Node): string | undefined {
+  const { primary } = addressOf(withAddresses(node, before));
+  if (!primary || !listsAddress(before.filter(isExternal), primary)) return undefined;
+  const now = addressOf(node).all.filter(isExternal);
+  return now.some(({ address }) => familyOf(address) === familyOf(primary)) ? undefined : primary;
+}
+
+/** True if the server has an external address that the node does not list now. */
+export const hasLostAddress = ({ status }: GameServer, node: Node): boolean =>
+  listsAddress(status?.addresses?.filter(isExternal) ?? [], status?.address) &&
+  !listsAddress(addressOf(node).all, status?.address);
+
+export const withAddresses = (node: Node, addresses: readonly NodeAddress[]): Node => ({
+  ...node,
+  status: { ...node.status, addresses },
+});
 
 const isExternal = ({ type }: NodeAddress): boolean => type === "ExternalDNS" || type === "ExternalIP";

@@ -13,7 +13,13 @@ import type { Pod } from "#api/core/pod.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { isControlledBy, type KubeObject } from "#api/meta/object.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
-import { addressState, hasGainedExternalAddress, listsAddress } from "./decide-address.ts";
+import {
+  ADDRESS_GAP_MS,
+  addressState,
+  hasGainedExternalAddress,
+  hasLostAddress,
+  listsAddress,
+} from "./decide-address.ts";
 import { type Note, type PodRules, withState } from "./decide-step.ts";
 
 /** The GameServer update that its Pod's state requires, or `undefined` for none. */
@@ -65,8 +71,6 @@ export function decideMissingPod(snapshot: PodSnapshot): PodVerdict {
 
 /** How long a node may omit a server's address. Cloud providers drop one for a moment while traffic still reaches it. */
 const IDLE_GAP_MS = 60_000;
-/** A cloud controller corrects the addresses in its next pass, which begins five minutes after the last one has ended. */
-const IN_USE_GAP_MS = 305_000;
 
 /**
  * Handles a Pod that moved to another node, or a node whose addresses changed. Before Ready the address is updated;
@@ -92,7 +96,11 @@ export function decideMigration(
   const update = isBeforeReady(gameServer)
     ? readdressed(gameServer, pod, node)
     : unhealthy(endedBy(gameServer, "Unhealthy", "NodeLost"), MIGRATED + cause);
-  return state === "Missing" ? { ...update, toleranceMs: isIdle ? IDLE_GAP_MS : IN_USE_GAP_MS } : update;
+  // After a restart, an address that the node gained earlier looks like a replacement. A match gets the benefit of the doubt.
+  const isUnsure = !isIdle && !formerAddresses && pod.spec.nodeName === known;
+  if (state === "Replaced" && !isUnsure) return update;
+  const awaitsAddress = isBeforeReady(gameServer) && hasLostAddress(gameServer, node);
+  return { ...update, toleranceMs: isIdle && !awaitsAddress ? IDLE_GAP_MS : ADDRESS_GAP_MS };
 }
 
 const MIGRATED = "Node migration occurred";

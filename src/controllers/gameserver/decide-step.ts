@@ -1,18 +1,23 @@
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
-import { FINALIZER, LEGACY_FINALIZER, READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
+import {
+  FINALIZER,
+  LAST_ALLOCATED_ANNOTATION,
+  LEGACY_FINALIZER,
+  READY_CONTAINER_ID_ANNOTATION,
+} from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { applyAddressAndPorts, developmentReady, withPodAddresses } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { withStaticPortsExpanded } from "#api/agones/gameserver/port-policy.ts";
 import { isDevelopment, isInSet } from "#api/agones/gameserver/predicates.ts";
 import type { EventType } from "#api/core/event.ts";
-import type { Node } from "#api/core/node.ts";
+import type { Node, NodeAddress } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { withoutRefusal } from "#rules/gameserver/pod-refusal.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
-import { hasGainedExternalAddress } from "./decide-address.ts";
+import { hasGainedExternalAddress, hasLostAddress, withAddresses } from "./decide-address.ts";
 import { hasLostGame, usesSidecarContainers } from "./decide-restart.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
@@ -29,6 +34,8 @@ export type Step =
   | { readonly type: "wait"; readonly for: string }
   /** Like `wait`, but no event will requeue the server, so check again soon. */
   | { readonly type: "poll"; readonly for: string }
+  /** The game is ready, but its node omits its external address. Decide again when it returns or the gap has ended. */
+  | { readonly type: "awaitAddress" }
   /** The step cannot succeed now. Retry with back-off. */
   | { readonly type: "fail"; readonly error: unknown }
   | { readonly type: "allocatePorts" }
@@ -47,6 +54,8 @@ export interface StepSnapshot {
   readonly pod: Pod | undefined;
   /** The node the Pod is on, if the cache has it. */
   readonly node: Node | undefined;
+  /** While the node omits its external address: its last list that had it. */
+  readonly expectedAddresses?: readonly NodeAddress[] | undefined;
   /** Set if the server is known to have had a Pod. An `expected` one is so new that the cache may not show it yet. */
   readonly createdPod?: "expected" | "lost" | undefined;
 }
@@ -130,17 +139,29 @@ function decideCreating(snapshot: StepSnapshot, rules: PodRules): Step {
 export const isUnschedulable = ({ status }: Pod): boolean =>
   status?.conditions?.some(({ reason }) => reason === "Unschedulable") ?? false;
 
-function decideScheduled({ gameServer, pod, node }: StepSnapshot, rules: PodRules): Step {
+/** During a gap, a new server gets the address that its node is expected to list again. */
+const expectedNode = ({ node, expectedAddresses }: StepSnapshot): Node | undefined =>
+  node && expectedAddresses ? withAddresses(node, expectedAddresses) : node;
+
+function decideScheduled(snapshot: StepSnapshot, rules: PodRules): Step {
+  const { gameServer, pod } = snapshot;
   if (!pod) return waitFor("Pod in the cache");
   if (pod.spec.nodeName && !pod.status?.podIPs?.length) return waitFor("Pod IPs");
-  return placed(gameServer, pod, node, rules, (there) =>
+  return placed(gameServer, pod, expectedNode(snapshot), rules, (there) =>
     write(withState(there, "Scheduled"), normal("Scheduled", "Address and port populated")),
   );
 }
 
 /** The SDK may ask for Ready before the address is known: whichever step comes first fills it. */
-function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): Step {
+function decideReady(snapshot: StepSnapshot, rules: PodRules): Step {
+  const { gameServer, pod, node, expectedAddresses } = snapshot;
   if (!pod) return waitFor("Pod in the cache");
+  // A server that returns from a match keeps its address, like the node's other idle servers.
+  const isNew = gameServer.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] === undefined;
+  if (isNew && expectedAddresses)
+    return gameServer.status?.nodeName
+      ? { type: "awaitAddress" }
+      : placed(gameServer, pod, expectedNode(snapshot), rules, write);
   const become = (there: GameServer, ...notes: Note[]): Step => {
     const marked = usesSidecarContainers(pod, rules.gates) ? there : withReadyContainer(there, pod, rules);
     if ("type" in marked) return marked;
@@ -151,7 +172,8 @@ function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): 
   // A new external address goes into this write, because the server can be allocated as soon as it is Ready.
   if (gameServer.status?.nodeName && node && hasGainedExternalAddress(gameServer, node))
     return become(applyAddressAndPorts(gameServer, pod, node));
-  if (gameServer.status?.nodeName) return become(withPodAddresses(gameServer, pod));
+  if (gameServer.status?.nodeName && !(isNew && node && hasLostAddress(gameServer, node)))
+    return become(withPodAddresses(gameServer, pod));
   return placed(gameServer, pod, node, rules, (there) => become(there, normal("Ready", "Address and port populated")));
 }
 

@@ -1,5 +1,6 @@
 /** GameServers on a node whose addresses disappear, return or change. */
 import { describe, expect, test } from "vitest";
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { NodeAddress } from "#api/core/node.ts";
@@ -79,12 +80,13 @@ describe("an address that is missing", () => {
     expect(await statesNow()).toEqual(["Scheduled", ...STARTED]);
     await rig.clock.advance(2000);
     expect(await statesNow()).toEqual(["Scheduled", "Unhealthy", "Reserved", "Allocated"]);
-    expect((await addressesNow())[0]).toBe(PRIVATE.address);
+    expect((await addressesNow())[0]).toBe(PUBLIC.address);
     // A cloud controller's next pass comes just after five minutes.
     await rig.clock.advance(241_000);
     expect(await statesNow()).toEqual(["Scheduled", "Unhealthy", "Reserved", "Allocated"]);
     await rig.clock.advance(8000);
     expect((await servers()).map(storedEndReason)).toEqual([undefined, "NodeLost", "NodeLost", "NodeLost"]);
+    expect((await addressesNow())[0]).toBe(PRIVATE.address);
   });
 
   test("gives a match that begins meanwhile the longer time", async () => {
@@ -98,6 +100,8 @@ describe("an address that is missing", () => {
 
   test("stays with a server that returns to Ready meanwhile", async () => {
     const { rig, report, servers } = await open([PRIVATE, PUBLIC], ["Allocated"]);
+    const patch = { metadata: { annotations: { [LAST_ALLOCATED_ANNOTATION]: "2030-01-01T00:00:00Z" } } };
+    await rig.api.client.patch(GAMESERVERS, "default", "allocated", { type: "merge", patch });
     await report(PRIVATE);
     await rig.setState("RequestReady", "allocated");
     expect(await servers()).toMatchObject([{ status: { state: "Ready", address: PUBLIC.address } }]);
@@ -124,6 +128,18 @@ describe("an address that is missing", () => {
     expect(await statesNow()).toEqual(["Unhealthy"]);
   });
 
+  test("beside one that the node gained earlier ends no match while the controller restarts", async () => {
+    const { rig, process, report, statesNow } = await open([PRIVATE, PUBLIC], ["Allocated"]);
+    await report(PRIVATE, PUBLIC, OTHER);
+    await process.stop();
+    await report(PRIVATE, OTHER);
+    rig.start();
+    await rig.clock.advance(290_000);
+    await report(PRIVATE, PUBLIC, OTHER);
+    await rig.clock.advance(600_000);
+    expect(await statesNow()).toEqual(["Allocated"]);
+  });
+
   test("only in an outdated cache ends nothing", async () => {
     let stall: Promise<void> | undefined;
     const wrapClient = (client: Client): Client => ({
@@ -146,6 +162,66 @@ describe("an address that is missing", () => {
     await rig.clock.advance(400_000);
     resolve();
     expect(await statesNow()).toEqual(STARTED);
+  });
+});
+
+describe("a server that starts while its node omits an address", () => {
+  async function start(usual: readonly NodeAddress[], gap: readonly NodeAddress[]) {
+    const opened = await open(usual, []);
+    const { rig, report } = opened;
+    await report(...gap);
+    await rig.clock.advance(100_000);
+    await rig.ready();
+    const now = () => rig.get().then(({ status }) => [status?.state, status?.address]);
+    return { ...opened, now };
+  }
+
+  test.each([
+    ["the only public one", [PRIVATE, PUBLIC], [PRIVATE]],
+    ["the IPv4 one of two", [PRIVATE, PUBLIC, PUBLIC_V6], [PRIVATE, PUBLIC_V6]],
+    ["all of them", [PRIVATE, PUBLIC], []],
+  ])("becomes Ready as soon as %s returns", async (_, usual, gap) => {
+    const { rig, report, now } = await start(usual, gap);
+    await rig.clock.advance(200_000);
+    expect(await now()).toEqual(["RequestReady", PUBLIC.address]);
+    await report(...usual);
+    expect(await now()).toEqual(["Ready", PUBLIC.address]);
+  });
+
+  test("gets the private one five minutes after the address went missing, and later servers do not wait", async () => {
+    const { rig, report, now } = await start([PRIVATE, PUBLIC], [PRIVATE]);
+    await report(PRIVATE, internal("fd00::1"));
+    await rig.clock.advance(206_000);
+    expect(await now()).toEqual(["Ready", PRIVATE.address]);
+    await report(PRIVATE);
+    expect((await rig.ready({}, { name: "later" })).status).toMatchObject({ state: "Ready", address: PRIVATE.address });
+  });
+
+  test("goes on waiting with a new controller", async () => {
+    const { rig, process, report, now } = await start([PRIVATE, PUBLIC], [PRIVATE]);
+    await process.stop();
+    rig.start();
+    await rig.clock.advance(100_000);
+    expect(await now()).toEqual(["RequestReady", PUBLIC.address]);
+    await report(PRIVATE, OTHER);
+    await rig.clock.advance(1000);
+    expect(await now()).toEqual(["Ready", OTHER.address]);
+  });
+
+  test.each([
+    ["had no public one", [internal("10.0.0.2"), PRIVATE], [PRIVATE], PRIVATE],
+    ["has another of that family", [PRIVATE, PUBLIC, OTHER], [PRIVATE, OTHER], OTHER],
+    ["omits only one that players do not get", [PRIVATE, PUBLIC, PUBLIC_V6], [PRIVATE, PUBLIC], PUBLIC],
+  ])("does not wait if the node %s", async (_, usual, gap, { address }) => {
+    expect(await (await start(usual, gap)).now()).toEqual(["Ready", address]);
+  });
+
+  test("moves from IPv6 to an IPv4 address that returns late", async () => {
+    const { rig, report, now } = await start([PUBLIC, PUBLIC_V6], [PUBLIC_V6]);
+    await rig.clock.advance(600_000);
+    expect(await now()).toEqual(["Ready", PUBLIC_V6.address]);
+    await report(PUBLIC, PUBLIC_V6);
+    expect(await now()).toEqual(["Ready", PUBLIC.address]);
   });
 });
 

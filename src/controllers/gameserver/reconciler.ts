@@ -30,6 +30,7 @@ import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import type { ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { type Allocation, type PortAllocator, PortsExhausted } from "../ports/port-allocator.ts";
+import type { AddressGap, AddressGaps } from "./address-gaps.ts";
 import { decideStep, maySkipStarting, type Note, type PodRules, withState } from "./decide-step.ts";
 import { livePod } from "./pod-followers.ts";
 import { Refusals } from "./refused-pods.ts";
@@ -39,6 +40,7 @@ export interface GameServerOptions {
   readonly client: Client;
   readonly informers: ControllerInformers;
   readonly ports: PortAllocator;
+  readonly addressGaps: AddressGaps;
   /** How Pods are built: gates, cloud product, sidecar image, resources, version. */
   readonly pod: PodOptions;
   readonly recorder: EventRecorder;
@@ -89,7 +91,7 @@ export class GameServerReconciler {
   }
 
   async #pass(key: string): Promise<Outcome> {
-    const { informers, clock } = this.#options;
+    const { informers, clock, addressGaps } = this.#options;
     let gameServer = this.#own.get(key);
     if (!gameServer) return;
     const progress = this.#progressOf(gameServer);
@@ -103,12 +105,15 @@ export class GameServerReconciler {
       const node = own?.spec.nodeName ? informers.nodes.lister.get(own.spec.nodeName) : undefined;
       const expectedForMs = (progress.podExpectedUntil ?? 0) - clock.monotonic();
       const createdPod = progress.podExpectedUntil === undefined ? undefined : expectedForMs > 0 ? "expected" : "lost";
-      const step = this.#decide({ gameServer, pod: own, node, createdPod });
+      const gap = addressGaps.of(own?.spec.nodeName);
+      const step = this.#decide({ gameServer, pod: own, node, createdPod, expectedAddresses: gap?.addresses });
       switch (step.type) {
         case "done":
           return;
         case "wait":
           return createdPod === "expected" ? { requeueAfterMs: expectedForMs } : undefined;
+        case "awaitAddress":
+          return gap && this.#awaitAddress(gameServer, gap);
         case "poll":
           throw new ExpectedRetry(`waiting for its ${step.for}`);
         case "fail":
@@ -140,6 +145,13 @@ export class GameServerReconciler {
   #decide(snapshot: Parameters<typeof decideStep>[0]): ReturnType<typeof decideStep> {
     const gameServer = this.#options.finalUpdateOf?.(snapshot.gameServer);
     return gameServer ? { type: "write", gameServer, notes: [] } : decideStep(snapshot, this.#rules);
+  }
+
+  #awaitAddress(gameServer: GameServer, { missing, until }: AddressGap): Retry {
+    const { recorder, clock } = this.#options;
+    const message = `Waiting for Node ${gameServer.status?.nodeName} to list its external address ${missing} again`;
+    recorder.event(gameServer, "Warning", "RequestReady", message);
+    return { requeueAfterMs: Math.max(1, Math.ceil(until - clock.monotonic())) };
   }
 
   /** Returns undefined if the server no longer exists. */

@@ -1,7 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { nodePreference } from "#api/core/node-affinity.ts";
 import { NODES } from "#api/core/resources.ts";
 import { AVOIDED_NODES_ANNOTATION } from "#rules/match/keys.ts";
+import { avoidedNodesOf } from "#rules/pod/avoided-nodes.ts";
 import { buildPod } from "#rules/pod/pod.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { fixed, patchNodeStatus } from "#tests/controller-harness/release-fleets.ts";
@@ -87,6 +89,46 @@ test("a Pod that waits for a new node has no preference, and is not replaced aga
   expect(waiting.map(({ spec }) => [spec.nodeName, spec.affinity])).toEqual([[undefined, undefined]]);
   await traffic.idle(20_000);
   expect(await world.nodes.pods()).toEqual(waiting);
+});
+
+describe("while a node omits its external address", () => {
+  const addresses = [{ type: "InternalIP", address: "10.0.0.2" }];
+  const external = { type: "ExternalIP", address: "203.0.113.7" };
+  async function open() {
+    const opened = await fixed(0, { turnMs: 1000 });
+    await patchNodeStatus(opened.world, { addresses: [...addresses, external] });
+    await opened.world.scale("arena", 1);
+    await opened.traffic.idle(20_000);
+    await patchNodeStatus(opened.world, { addresses });
+    return opened;
+  }
+
+  test("new servers go to another node, until the address returns", async () => {
+    const { world, traffic } = await open();
+    const avoided = async () => {
+      await traffic.idle(5000);
+      return (await world.api.client.list(GAMESERVERS)).items.flatMap(avoidedNodesOf);
+    };
+    await world.nodes.add("node-2");
+    await world.scale("arena", 4);
+    expect(await avoided()).toEqual(["node-1", "node-1", "node-1"]);
+    const nodes = (await world.nodes.pods()).map(({ spec }) => spec.nodeName);
+    expect(nodes.sort()).toEqual(["node-1", "node-2", "node-2", "node-2"]);
+    await patchNodeStatus(world, { addresses: [...addresses, external] });
+    await world.scale("arena", 8);
+    expect(await avoided()).toHaveLength(3);
+  });
+
+  test("a server that has to wait there is no failed or stuck start", async () => {
+    const { world, traffic } = await open();
+    await world.scale("arena", 2);
+    await traffic.idle(100_000);
+    const waiting = await world.nodes.pods();
+    await traffic.idle(150_000);
+    expect(await world.nodes.pods()).toEqual(waiting);
+    const { items } = await world.api.client.list(GAMESERVERSETS);
+    expect(items.map(({ status }) => [status?.readyReplicas, status?.startProblems ?? []])).toEqual([[0, []]]);
+  });
 });
 
 describe("after a failed start on the only node", () => {

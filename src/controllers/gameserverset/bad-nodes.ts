@@ -44,6 +44,8 @@ export class BadNodes {
   /** By node, with the oldest failure first. */
   readonly #entries = new Map<string, Entry>();
   #nextRetryAt = 0;
+  /** Set if servers found no room while nodes lacked their address. */
+  #hasNoChoice = false;
 
   /** Call it once for each run. */
   onScheduled(server: GameServer, now: number): void {
@@ -82,8 +84,10 @@ export class BadNodes {
     for (const entry of this.#entries.values()) entry.count = Math.min(entry.count, 1);
   }
 
-  /** For each of `size` new servers, the nodes that it should avoid. */
-  forBatch(size: number, now: number): readonly (readonly string[])[] {
+  /** For each of `size` new servers, the nodes that it should avoid. All of them avoid the nodes that lack their external address. */
+  forBatch(size: number, now: number, withoutAddress: readonly string[] = []): readonly (readonly string[])[] {
+    this.#hasNoChoice &&= withoutAddress.length > 0;
+    const always = this.#hasNoChoice ? [] : withoutAddress.slice(0, MAX_NODES);
     this.#expire(now);
     const bad = [...this.#entries].filter(([, { count }]) => count > 0);
     const lists = Array.from({ length: size }, (_, position) =>
@@ -95,7 +99,7 @@ export class BadNodes {
       lists[0]?.shift();
     }
     for (const [, entry] of bad) entry.mayRetry = true;
-    return lists;
+    return lists.map((list) => [...new Set([...list, ...always])]);
   }
 
   /**
@@ -104,7 +108,9 @@ export class BadNodes {
    */
   withdraw(unschedulable: readonly GameServer[]): readonly GameServer[] {
     const steered = unschedulable.filter((server) => avoidedNodesOf(server).length > 0);
-    if (steered.length > 0) this.#entries.clear();
+    if (steered.length === 0) return steered;
+    this.#entries.clear();
+    this.#hasNoChoice = true;
     return steered;
   }
 

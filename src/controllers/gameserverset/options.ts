@@ -10,6 +10,7 @@ import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
+import type { AddressGaps } from "../gameserver/address-gaps.ts";
 import type { ControllerInformers } from "../informers.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 
@@ -38,6 +39,7 @@ export interface GameServerSetOptions {
   readonly informers: ControllerInformers;
   readonly nodeCounts: NodeCounts;
   readonly ports: PortAllocator;
+  readonly addressGaps: Pick<AddressGaps, "nodes">;
   readonly gates: FeatureGates;
   readonly taints?: NodeTaints | undefined;
   readonly product?: CloudProduct | undefined;

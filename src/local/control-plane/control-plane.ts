@@ -79,7 +79,8 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     portSetting: "--game-ports",
     listeners: () => sockets.recent(),
     keepsFiles: true,
-    addressIsSetting: true,
+    // The supervisor passes `--node-address` under this name.
+    addressSetting: config.allocatorName,
     resolveService: localServiceResolver(client),
     workers: config.numWorkers,
     metrics: {

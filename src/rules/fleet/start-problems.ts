@@ -126,7 +126,9 @@ function presentProblems(wanted: number, snapshot: StartSnapshot): StartProblem[
       const obstacle = obstacleOf(server);
       return obstacle ? [{ ...obstacle, gameServerName: server.metadata.name }] : [];
     });
-  const stuck = starting.find((server) => timeLeft(server, snapshot) <= 0);
+  // A game that has called Ready has started, even if its server still waits for its node's address.
+  const hasStarted = (server: GameServer): boolean => server.status?.state === "RequestReady" && !isTestServer(server);
+  const stuck = starting.find((server) => !hasStarted(server) && timeLeft(server, snapshot) <= 0);
   if (!stuck)
     return living < wanted && !starting.some(isTestServer)
       ? []

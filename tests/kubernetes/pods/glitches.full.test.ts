@@ -94,6 +94,17 @@ test("matches and idle servers survive 45 s without the external address", async
   expect([await names(), await addressesOf("Ready")]).toEqual([before, [PUBLIC.address]]);
 });
 
+test("a new server waits for the external address to return", async () => {
+  await report(PRIVATE);
+  await cluster.kubectl("scale", "fleet/arena", "--replicas=4");
+  await retry(async () => expect(await cluster.kubectl("get", "events")).toContain("to list its external address"));
+  expect(await addressesOf("RequestReady")).toEqual([PUBLIC.address]);
+  await report(PRIVATE, PUBLIC);
+  await retry(async () => expect(await addressesOf("Ready")).toEqual([PUBLIC.address, PUBLIC.address]));
+  await cluster.kubectl("scale", "fleet/arena", "--replicas=3");
+  await retry(async () => expect(await names()).toHaveLength(3));
+});
+
 test("a webhook for Pods that is down is named, and the fleet refills once it is removed", async () => {
   await cluster.apply({
     apiVersion: "admissionregistration.k8s.io/v1",
