@@ -441,3 +441,16 @@ test("a game that begins again finds its confirmation only if its server has sta
     "a game inherits nothing from the last match",
   ]);
 });
+
+test("a game may free a seat while its own call to take that seat is still being written", () => {
+  const [take, leave] = [
+    { ...asked, call: "TakeSeat", key: "ann" },
+    { ...asked, call: "LeaveSeat", key: "ann" },
+  ] as const;
+  const empty = { ...written, seats: [] };
+  const rule = "a player keeps a seat that is held or taken";
+  const afterExpiry = [party, taken, updated, updated, updated, empty];
+  // The call to take it lasts 12 s, so it began before the other.
+  expect(broken(...afterExpiry, leave, written, { ...take, since: 12_000 }, empty)).not.toContain(rule);
+  expect(broken(...afterExpiry, leave, take, written, empty)).toContain(rule);
+});

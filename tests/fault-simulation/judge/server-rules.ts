@@ -120,6 +120,9 @@ function seatsInUse({ old, next, streak }: Write, facts: Facts): string[] {
     const { seats, holdMs = 0 } = parties.find((party) => party?.seats?.includes(seat)) ?? {};
     const calls = askedIn(next.server, held.at, next.at, facts).filter(({ key }) => key === seat);
     if (!seats?.includes(seat) || calls.some(({ call }) => call === "LeaveSeat")) return false;
+    // A TakeSeat that adds the seat can still be on its way when the game's next call is acknowledged.
+    const own = askedIn(next.server, 0, next.at, facts).filter(({ key }) => key === seat);
+    if (held.by === "sidecar" && own.toSorted((a, b) => a.since - b.since).at(-1)?.call === "LeaveSeat") return false;
     const expiry = held.at + holdMs;
     return next.at < expiry || calls.some(({ error, at }) => !error && at < expiry);
   });
