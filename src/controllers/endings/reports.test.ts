@@ -1,5 +1,5 @@
 import { Registry } from "prom-client";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
@@ -149,6 +149,45 @@ test("waits for the exit throughout a long grace period, and reads it from the P
   pods.remove("a");
   expect(ended).toMatchObject([{ ending: { reason: "Completed", exitCode: 137, stopFailure: "Killed" } }]);
   expect((await registry.getMetricsAsJSON())[1]?.values).toMatchObject([{ value: 1, labels: { failure: "Killed" } }]);
+});
+
+describe("if the watch of servers is behind that of Pods, as after an etcd restore", () => {
+  const at = (version: number) => ({ resourceVersion: String(version) });
+  const podAt = (version: number, metadata = {}, status = {}) => {
+    const made = pod("a", status);
+    return { ...made, metadata: { ...made.metadata, ...at(version), ...metadata } };
+  };
+  const lost = { conditions: [{ type: "DisruptionTarget", status: "True", reason: "DeletionByTaintManager" }] };
+
+  test.each([
+    [10, "Completed"],
+    [30, "NodeLost"],
+  ])("a Shutdown() at version %i, and a Pod's deletion at 20, is %s", (version, reason) => {
+    const { servers, pods, ended, add } = start();
+    add("a", "Allocated");
+    pods.put(podAt(20, DELETING, lost));
+    pods.remove("a");
+    servers.put(server("a", "Shutdown", at(version)));
+    expect(ended).toMatchObject([{ ending: { reason } }]);
+  });
+
+  test("a Pod that was removed at once, after its game had exited, did not end the match", () => {
+    const { servers, pods, ended, add } = start();
+    add("a", "Allocated");
+    pods.put(podAt(11, {}, { ...exited(0), phase: "Succeeded" }));
+    pods.remove("a");
+    servers.put(server("a", "Shutdown", at(10)));
+    expect(ended).toMatchObject([{ ending: { reason: "Completed" } }]);
+  });
+
+  test("a Pod that was lost during the next run did not end the match before", () => {
+    const { servers, pods, ended, add } = start();
+    add("a", "Allocated");
+    pods.remove("a");
+    const next = server("a", "RequestReady", { ...at(10), annotations: { [RUN_ANNOTATION]: "2" } });
+    servers.put({ ...next, spec: { ...next.spec, reuse: { maxMatches: 9 } } } as GameServer);
+    expect(ended).toMatchObject([{ isReused: true, ending: { reason: "Completed" } }]);
+  });
 });
 
 test("a server that ended before startup was in a match unless it had returned to Ready", () => {

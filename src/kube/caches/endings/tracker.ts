@@ -12,6 +12,7 @@ import { timeText } from "#api/meta/time.ts";
 import {
   classifyEnding,
   hasEnded,
+  isBeforeReadyCall,
   isOrderlyStop,
   type MatchEnd,
   returnReason,
@@ -92,6 +93,8 @@ interface Living {
   lastLabels?: Ending["labels"];
   /** The last version of its Pod, if that has disappeared. */
   lostPod?: Pod;
+  /** Once its Pod is being deleted: the latest version of the Pod before which that had certainly not begun. */
+  keptUntil?: Pod;
   /** For a bystander: the versions of its Pod since that began to stop, oldest first. */
   podVersions?: readonly Pod[];
 }
@@ -102,6 +105,8 @@ interface Stopping extends EndingVerdict {
   readonly server: GameServer;
   /** Decides again, with another version of the Pod. */
   readonly decide: (pod: Pod | undefined) => EndingVerdict;
+  /** The Pod's deletion was seen first, but began only after the server had ended. */
+  readonly wasDeletedLater: boolean;
   /** Whether the Pod's deletion, which starts its grace period, has been seen. */
   isTerminating: boolean;
   cancelTimeout: () => void;
@@ -225,7 +230,10 @@ export class EndingTracker implements Runnable {
       listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
   }
 
-  #wasPodStopping(server: GameServer, { podVersions = [], lostPod }: Living): boolean {
+  #wasPodStopping(server: GameServer, living: Living): boolean {
+    const { podVersions = [], lostPod } = living;
+    // After a gap in the watch, the next run may be well under way.
+    if (!isBeforeReadyCall(server) || outlasted(living, server)) return false;
     return [...podVersions, this.#podOf(server) ?? lostPod].some(
       (pod) => pod?.metadata.deletionTimestamp && !(this.#options.isBystander && isNewerVersion(pod, server)),
     );
@@ -262,11 +270,12 @@ export class EndingTracker implements Runnable {
     const node = informers.nodes.synced ? informers.nodes.lister.get(server.status?.nodeName ?? "") : "unknown";
     const moment = this.#momentOf(before, server, living);
     // A deletion that followed the ending did not cause it.
-    const decide = (seen: Pod | undefined): EndingVerdict =>
-      verdictOf(moment, {
-        node,
-        pod: isBystander && seen && isNewerVersion(seen, server) ? withDeletion(seen, undefined) : seen,
-      });
+    const wasDeletedLater = outlasted(living, server);
+    const decide = (seen: Pod | undefined): EndingVerdict => {
+      if (wasDeletedLater) return verdictOf(moment, { node, pod: undisturbed(seen) });
+      const isLater = isBystander && seen && isNewerVersion(seen, server);
+      return verdictOf(moment, { node, pod: isLater ? withDeletion(seen, undefined) : seen });
+    };
     const versions = pod && isBystander ? [...(living?.podVersions ?? []), pod] : [];
     const verdict = decide(versions.findLast((each) => !isNewerVersion(each, server)) ?? pod);
     const cancelTimeout = this.#reportAfter(EXIT_WAIT_MS, server);
@@ -276,7 +285,16 @@ export class EndingTracker implements Runnable {
       final = ending;
       resolve();
     };
-    const stopping = { ...verdict, before, server, decide, isTerminating: false, cancelTimeout, settle };
+    const stopping = {
+      ...verdict,
+      before,
+      server,
+      decide,
+      wasDeletedLater,
+      isTerminating: false,
+      cancelTimeout,
+      settle,
+    };
     this.#servers.set(uid, { stopping });
     if (before) this.#announce(before, server, () => final ?? reportOf(stopping, this.#podOf(server)).ending, promise);
     // A lost node reports no exit.
@@ -290,8 +308,10 @@ export class EndingTracker implements Runnable {
 
   /** The Pod watch may be ahead, and then the cache no longer has the version from when the server ended. */
   #keepVersion(pod: Pod, old: Pod): void {
-    if (!this.#options.isBystander) return;
     const living = this.#servers.get(controllerOf(pod)?.uid)?.living;
+    if (living && pod.metadata.deletionTimestamp && !old.metadata.deletionTimestamp)
+      living.keptUntil = this.#options.informers.pods.isStale ? old : pod;
+    if (!this.#options.isBystander) return;
     const hasExit = pod.status?.containerStatuses?.some(({ state }) => state?.terminated);
     if (!living || !(pod.metadata.deletionTimestamp || hasExit)) return;
     living.podVersions = [...(living.podVersions ?? [old]), pod].slice(-MAX_POD_VERSIONS);
@@ -321,7 +341,9 @@ export class EndingTracker implements Runnable {
     const { living, stopping } = this.#servers.get(uid) ?? {};
     if (stopping && this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(lost));
     this.#report(uid, pod);
-    if (living) living.lostPod = lost;
+    if (!living) return;
+    living.lostPod = lost;
+    if (!pod.metadata.deletionTimestamp) living.keptUntil = pod;
   }
 
   #isLateEvidence({ server, hasPod }: Stopping, pod: Pod): boolean {
@@ -353,6 +375,16 @@ const withDeletion = (pod: Pod, deletionTimestamp: string | undefined): Pod => (
   metadata: { ...pod.metadata, deletionTimestamp },
 });
 
+/** Whether the Pod's deletion began after this version of its server. The watch of servers pauses after an etcd restore, so it can be far behind. */
+const outlasted = (living: Living | undefined, server: GameServer): boolean =>
+  living?.keptUntil !== undefined && isNewerVersion(living.keptUntil, server);
+
+/** The Pod without its deletion, and without the condition that gives the reason for it. */
+function undisturbed(pod: Pod | undefined): Pod | undefined {
+  const conditions = pod?.status?.conditions?.filter(({ type }) => type !== "DisruptionTarget");
+  return pod && { ...withDeletion(pod, undefined), status: { ...pod.status, conditions } };
+}
+
 function verdictOf(moment: Moment, around: Surroundings): EndingVerdict {
   const { before, server } = moment;
   const { pod } = around;
@@ -370,7 +402,7 @@ function verdictOf(moment: Moment, around: Surroundings): EndingVerdict {
 function reportOf(stopping: Stopping, pod: Pod | undefined): EndedServer {
   const { before, server, isOrderly } = stopping;
   const exit = stopping.exit ?? gameExit(server, pod);
-  const reason = reviseReason(stopping.ending.reason, server, pod);
+  const reason = reviseReason(stopping.ending.reason, server, stopping.wasDeletedLater ? undisturbed(pod) : pod);
   const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
   const stopFailure = isOrderly && isOrderlyStop(reason, server) && exit && failedStop(exit);
   const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...(stopFailure && { stopFailure }) };
