@@ -102,6 +102,7 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 				current, known = append(current, a), append(known, knownServer{name: a.GameServerName, endpoint: a.source})
 			}
 		}
+		outrankLeaked(current, found)
 	}
 	answers, err := c.ask(ctx, q.with(fields, current))
 	// The refusal may be that of a leaked server.
@@ -128,6 +129,19 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 		answers = append(answers, more...)
 	}
 	return slices.MinFunc(answers, bestFirst), nil
+}
+
+// outrankLeaked raises the generation if all current servers were leaked by a call whose match is over.
+// An ended match has a nonce if its call returned it after a failover.
+func outrankLeaked(current, found []*answer) {
+	for _, a := range current {
+		if a.Nonce == "" || !slices.ContainsFunc(found, func(b *answer) bool { return !b.isFound() && b.Nonce == a.Nonce }) {
+			return
+		}
+	}
+	for _, a := range current {
+		a.Generation++
+	}
 }
 
 // askAtHome asks only the cluster of a known server. It fails if that is unreachable, and ignores its refusals.

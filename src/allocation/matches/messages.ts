@@ -23,7 +23,7 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
-import { nonceOf } from "#rules/match/marks.ts";
+import { isDelivered, nonceOf } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { mapValues } from "../protocol/fields.ts";
 
@@ -119,7 +119,15 @@ export function serversMessage({ running, ended }: Found, matchId: string, now: 
       ? { state: replaced ? "Replaced" : "Running", nonce: nonceOf(server) }
       : // Ending a replaced server does not end the match.
         { state: "Ended", endReason: replaced ? "Replaced" : reason, endedMsAgo: Math.round(now - seenAt) };
-    return create(MatchServerSchema, { ...fieldsOf(names), ...mark, ...state, startedAt: timeOf(startedAt) });
+    // The call returned this server, and its match is over. Any other server with this nonce has therefore leaked.
+    const isOver = !server && !replaced && isDelivered(mark.generation) && ["MatchEnded", "Completed"].includes(reason);
+    return create(MatchServerSchema, {
+      ...fieldsOf(names),
+      ...mark,
+      ...state,
+      ...(isOver && { nonce: names.nonce }),
+      startedAt: timeOf(startedAt),
+    });
   };
   // The first report of an end is the one that has its time.
   const distinct = Map.groupBy(ended, ({ names }) => names.matchUids[0])

@@ -11,7 +11,7 @@ import { runOf } from "../gameserver/reuse.ts";
 import { NO_STOP, revisedStop, type Stop, stopOfRun, UNKNOWN_STOP } from "./decide-stop.ts";
 import { storedEndOf } from "./end-time.ts";
 import { DISRUPTED_MATCH_ANNOTATION, END_CAUSE_ANNOTATION } from "./keys.ts";
-import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
+import { type Mark, matchMarks, nonceOf, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
 import { isBetweenMatches, isInMatch, readMatch } from "./read.ts";
 import { resetAsShutdown } from "./transition.ts";
@@ -33,10 +33,12 @@ export interface Names {
   readonly matchLabels: readonly string[];
   readonly world: string;
   readonly marks?: ReadonlyMap<string, Mark> | undefined;
+  /** The client's call that took the server. It is no name, but is remembered with them. */
+  readonly nonce?: string;
 }
 
 /** The names in a request. An empty field matches anything. */
-export type Query = Omit<Names, "matchUids" | "matchLabels" | "marks"> & { readonly matchUid: string };
+export type Query = Omit<Names, "matchUids" | "matchLabels" | "marks" | "nonce"> & { readonly matchUid: string };
 
 export interface RunningMatch {
   readonly names: Names;
@@ -81,6 +83,7 @@ export function namesOf(server: GameServer): Names {
     matchLabels: match.idLabels,
     world: match.world ?? "",
     marks: matchMarks(server),
+    nonce: nonceOf(server),
   };
 }
 

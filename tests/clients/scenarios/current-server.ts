@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { markOf } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { editServer, withoutHolds } from "#tests/controller-harness/matches.ts";
@@ -164,6 +165,16 @@ export const CURRENT_SERVER: Scenarios = {
     expect([await isConfirmed(eu, "eu-1"), await isConfirmed(us, "us-1")]).toEqual([false, true]);
     await editServer(us.api.client, "us-1", { state: "Shutdown" });
     await expect.poll(() => client.getMatch(match), POLL).toMatchObject({ state: "Ended", name: "us-1" });
+  },
+
+  async "a confirmation after the match has ended does not keep the server that its failover leaked"(open) {
+    const { eu, us, far, client } = await failOver(open);
+    await expect.poll(async () => markOf(await us.get("us-1"), "m").generation, POLL).toBe(1);
+    await editServer(us.api.client, "us-1", { state: "Shutdown" });
+    const inUs = await open({ url: far.url });
+    await expect.poll(() => inUs.getMatch(match), POLL).toMatchObject({ state: "Ended" });
+    await expect(client.confirm(match)).rejects.toMatchObject({ kind: "ServerEnded" });
+    expect(await isConfirmed(eu, "eu-1")).toBe(false);
   },
 
   async "one failed lookup does not send a repeat to another cluster"(open) {

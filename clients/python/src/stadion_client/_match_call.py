@@ -154,7 +154,13 @@ async def _current_servers(question: Question, context: Context) -> list[Answer]
     with closing(EarlyConfirmation(context, confirm)) as early, suppress(*PRECEDENCE, MatchNotFoundError):
         found = await ask_clusters(replace(question, method="resolve", retries_unavailable=False, early=early), brief)
         highest = found[0][0].get("generation")
-        return [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
+        current = [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
+        # An ended match has a nonce if its call returned it after a failover.
+        # It outranks the servers that the call has leaked.
+        over = {body["nonce"] for body, _ in found if not _is_found(body) and body.get("nonce")}
+        if any(body.get("nonce") not in over for body, _ in current):
+            return current
+        return [({**body, "generation": (highest or 0) + 1}, endpoint) for body, endpoint in current]
     return []
 
 

@@ -62,3 +62,11 @@ export interface Rank {
 /** The higher of the caller's rank and the best running server's. Without a fleet, the caller's may be that of another fleet's match. */
 export const decideRank = (request: Rank & { readonly fleet: string }, found: Rank): Rank =>
   request.fleet && request.generation > found.generation ? request : found;
+
+/** Outranks the running servers if all were leaked by a call whose match is over, so that a late confirmation keeps none of them. */
+export function decideLeaked(best: Rank, servers: readonly (Rank & { readonly state: string })[]): Rank {
+  const { generation, nonce } = best;
+  const isOver = nonce !== "" && servers.some((each) => each.state === "Ended" && each.nonce === nonce);
+  const hasOthers = servers.some((each) => each.state === "Running" && each.nonce !== nonce);
+  return isOver && !hasOthers ? { generation: generation + 1, nonce } : best;
+}

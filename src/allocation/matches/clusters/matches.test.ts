@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { NAMESPACES, SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { matchKeyOf } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
@@ -144,6 +145,30 @@ test("a slow lookup does not hold up the best server so far, and a better one is
   expect(await confirming).toMatchObject({ gameServerName });
   expect(readMatch(await asia.get(gameServerName)).pendingClaim).toBeUndefined();
   expect(await us.call("getMatch", match)).toMatchObject({ endReason: "Replaced" });
+});
+
+test.each([
+  ["the same call", "call-1", "Shutdown", false],
+  ["the same call, whose match has crashed", "call-1", "Unhealthy", true],
+  ["another call", "call-2", "Shutdown", true],
+] as const)("after a failover's end, a second server was taken by %s", async (_, nonce, state, isKept) => {
+  const { call, us, asia } = await open();
+  const claimed = { matchId: "m-1", claimTimeoutSeconds: 30 };
+  const id = matchKeyOf("default", "arena", "m-1");
+  const by = (nonce: string) => ({ hint: { id, next: undefined, followsOverload: false, nonce } });
+  const second = (await asia.allocate(claimed, by(nonce))).gameServerName;
+  await us.allocate(claimed, by("call-1"));
+  const { gameServerName, matchUid } = await us.call("getMatch", match);
+  await us.call("markMatch", { ...match, gameServerName, matchUid, generation: 1 });
+  await editServer(us.client, gameServerName, { state });
+  await eventually(async () =>
+    expect(await us.call("resolveMatch", { ...match, forwarded: { cacheOnly: true } })).toMatchObject({
+      state: "Ended",
+    }),
+  );
+  const confirming = call("confirmMatch", match);
+  await (isKept ? confirming : expect(confirming).rejects.toThrow("SERVER_ENDED"));
+  expect(readMatch(await asia.get(second)).pendingClaim === undefined).toBe(isKept);
 });
 
 test("a match is not called ended while the region that may have its replacement is down", async () => {

@@ -26,7 +26,7 @@ import {
   type ServeMatches,
 } from "../service.ts";
 import { askPlaces, type Failed, type Replies, replyOf, type Send } from "./ask.ts";
-import { decideRank, isById } from "./decide-replies.ts";
+import { decideLeaked, decideRank, isById } from "./decide-replies.ts";
 import {
   decideConfirm,
   decideConfirmDoubts,
@@ -185,9 +185,10 @@ export class AcrossClusters implements Handlers {
     });
     const replies = await this.#resolve(places, request, call, early);
     early.stop();
-    const running = replies.values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
+    const servers = replies.values.flatMap(({ value }) => value.servers);
+    const running = servers.filter(({ state }) => state === "Running");
     const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
-    const current = decideRank(request, resolution(running));
+    const current = decideRank(request, decideLeaked(resolution(running), servers));
     const homes = new Map<string, Place>();
     for (const place of places) {
       const reply = replyOf(replies, place);
