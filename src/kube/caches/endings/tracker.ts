@@ -389,7 +389,7 @@ function verdictOf(moment: Moment, around: Surroundings): EndingVerdict {
   const { before, server } = moment;
   const { pod } = around;
   const reason = classifyEnding(before, server, around);
-  const hasCrashed = reason === "Crashed" || reason === "OutOfMemory";
+  const hasCrashed = reason === "Crashed" || reason === "OutOfMemory" || reason === "ExitCodeLost";
   return {
     ending: describeEnding({ ...moment, reason, pod }),
     exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
