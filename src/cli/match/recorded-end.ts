@@ -18,7 +18,7 @@ export async function withRecordedEnd(source: Source, name: MatchName, error: un
   const lines = [
     error.message,
     `A match with this ID ended on server ${gameServerName}${time}: ${describeCause(ending)}. A later one may have had the ID too.`,
-    `For details: ${source.commandPrefix} why --match-id ${shellWord(name.matchId)}${flags}`,
+    `"stadion why" explains it: ${source.commandPrefix} why --match-id ${shellWord(name.matchId)}${flags}`,
   ];
   return new StatusError({ ...error.status, message: lines.map(oneLine).join("\n") });
 }

@@ -259,10 +259,14 @@ function sum(all: readonly RequestTotals[]): RequestTotals {
 
 const causeKey = ({ reason, subject }: Finding): string => `${reason} ${subject}`;
 
-/** A cause is worded by its failed matches, or else by the symptom with the most requests. */
+const isUnexplained = ({ finding }: Symptom): number => Number(finding.title !== undefined);
+
+/** A cause is worded by its failed matches, or else by the explained symptom with the most requests. */
 function fold(symptoms: readonly Symptom[]): Cause[] {
   const groups = Map.groupBy(
-    symptoms.toSorted((a, b) => (b.matches ?? 0) - (a.matches ?? 0) || b.requests - a.requests),
+    symptoms.toSorted(
+      (a, b) => (b.matches ?? 0) - (a.matches ?? 0) || isUnexplained(a) - isUnexplained(b) || b.requests - a.requests,
+    ),
     ({ finding }) => causeKey(finding),
   );
   const causes = [...groups.values()].map((group): Cause => {
