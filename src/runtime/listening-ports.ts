@@ -9,8 +9,6 @@ const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
 /** Entries such as `UDP/7000`. `undefined` on a system without /proc/net. */
 export type ListeningPorts = ReadonlySet<string> | undefined;
 
-export const listeningPorts = (): Promise<ListeningPorts> => listeningSockets().then(portsOf);
-
 export const portsOf = (sockets: readonly ListeningSocket[] | undefined): ListeningPorts =>
   sockets && new Set(sockets.map(({ port }) => port));
 

@@ -96,7 +96,7 @@ test("a user who may only read gets the recorded outcomes, and is told what was 
     apiVersion,
     kind: "ClusterRoleBinding",
     metadata,
-    roleRef: { kind: "ClusterRole", ...metadata },
+    roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", ...metadata },
     subjects,
   });
   const config = parse(readFileSync(ADMIN, "utf8"));
