@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,6 +18,8 @@ type question struct {
 	endpoints []*endpoint
 	// isExact says that only one cluster can have the match, and hasOthers that the caller has other clusters to go on with.
 	sameCluster, isExact, hasOthers bool
+	// needsEvery is set for an end by ID. It excuses no outage, because the server that it has ended may be a second one, without the players.
+	needsEvery bool
 	// withGeneration replaces body at the endpoints that know generations.
 	withGeneration []byte
 	// deadline is zero for that of the context or the client.
@@ -84,10 +87,11 @@ func (q question) with(fields map[string]any, current []*answer) question {
 	return q
 }
 
-// askForMatch succeeds without an unreachable cluster, unless that is known to have the match.
+// askForMatch succeeds without an unreachable cluster, unless that is known to have the match, or the call is an end.
 // own is the server that this client got for the ID, or nil.
 func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]any, own *knownServer) (*answer, error) {
 	q.deadline = cmp.Or(q.deadline, c.deadline(ctx, 0))
+	q.needsEvery = q.method == "end" && q.asksAll() && fields["region"] == ""
 	var current []*answer
 	var known []knownServer
 	if q.method == "confirm" && q.asksAll() {
@@ -152,7 +156,7 @@ func (c *Client) askAtHome(ctx context.Context, server knownServer, q question, 
 	} else if !q.sameCluster {
 		q.endpoints = []*endpoint{server.endpoint}
 	}
-	q.sameCluster = true
+	q.sameCluster, q.needsEvery = true, false
 	answers, err := c.ask(ctx, q.with(fields, current))
 	var failure *Error
 	if errors.As(err, &failure) && !failure.isOutage() {
@@ -166,14 +170,14 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 	deadline, open, failures := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
 	isFair, isDone := time.Until(deadline) >= fairTimeout, false
 	var answers []*answer
-	for round := 0; len(open) > 0 && !isDone; round++ {
+	for round := 0; len(open) > 0 && (!isDone || q.needsEvery); round++ {
 		if round > 0 && !c.matchBudget.pause(ctx, round, open, failures, deadline) {
 			break
 		}
 		for _, e := range q.endpoints {
 			e.recheck()
 		}
-		for groups := q.groups(open); len(groups) > 0 && !isDone; groups = groups[1:] {
+		for groups := q.groups(open); len(groups) > 0 && (!isDone || q.needsEvery); groups = groups[1:] {
 			limit := max(time.Millisecond, time.Until(deadline))
 			if isLastChance := round > 0 && len(groups) == 1 && len(groups[0]) == 1; !isLastChance {
 				limit = min(limit/2, firstAttempt<<min(round, 16))
@@ -193,11 +197,14 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 					answers = append(answers, o.answer)
 					slices.SortStableFunc(answers, bestFirst)
 					isDone = answers[0].isFound() || q.sameCluster || (!q.asksAll() && o.answer.rank() > rankUnknown)
-				case isCanceled(ctx), isShared(err), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
+				case isCanceled(ctx), isShared(err) && !q.needsEvery, err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
 					return nil, withContext(ctx, err)
 				}
 			}
 		}
+	}
+	if err := q.partlyEnded(answers, failures); err != nil {
+		return nil, withContext(ctx, err)
 	}
 	// A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
 	needsAll := q.asksAll() && (q.method == "confirm" || q.method == "end")
@@ -210,6 +217,21 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 		return answers, nil
 	}
 	return nil, cmp.Or(q.first(failures, ErrMatchNotFound), failures[q.endpoints[0]])
+}
+
+// partlyEnded returns nil unless an end by ID has found a server, and could not ask every cluster.
+func (q question) partlyEnded(answers []*answer, failures map[*endpoint]*Error) *Error {
+	var silent []string
+	for _, e := range q.endpoints {
+		if failures[e].isOutage() {
+			silent = append(silent, e.url)
+		}
+	}
+	if !q.needsEvery || len(silent) == 0 || len(answers) == 0 || answers[0].rank() == rankUnknown {
+		return nil
+	}
+	const format = "the match has ended on game server %s, but may still run at %s, which could not be asked: repeat the call, or pass the allocation's result"
+	return &Error{Kind: ErrUnavailable, Reason: "UNAVAILABLE", Message: fmt.Sprintf(format, answers[0].GameServerName, strings.Join(silent, " or "))}
 }
 
 // first returns a failure of the first kind that has one. A URL that does not know the region says nothing about the match.

@@ -83,14 +83,32 @@ func (m *FleetManager) Update(context.Context, string, int, map[string]any) erro
 // Delete ends a match that Create made, even if it has players. It also succeeds if the match has ended,
 // but fails with ErrNotFound once Stadion has forgotten that end.
 func (m *FleetManager) Delete(ctx context.Context, id string) error {
-	_, _, err := m.find(ctx, id)
+	name, err := m.serverOf(ctx, id)
 	if errors.Is(err, ErrEnded) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	_, err = m.client.EndMatch(ctx, m.nameOf(id))
+	// A call that names its server needs no other region.
+	if _, err = m.client.EndMatch(ctx, name); err == nil && m.settings.isMultiCluster {
+		// A failover may have left a second server with the ID.
+		go func() { _, _ = m.client.EndMatch(context.WithoutCancel(ctx), m.nameOf(id)) }()
+	}
 	return err
+}
+
+// serverOf names the server that Create has stored, or else the match's current one.
+func (m *FleetManager) serverOf(ctx context.Context, id string) (allocator.MatchName, error) {
+	if ends := m.ends.Load(); ends != nil && !m.isUndelivered(id) {
+		if stored := ends.open.get(id); stored != nil && stored.MatchUID != "" {
+			return stored.allocation().MatchName(), nil
+		}
+	}
+	match, _, err := m.find(ctx, id)
+	if err != nil {
+		return allocator.MatchName{}, err
+	}
+	return match.MatchName(), nil
 }
 
 // find returns a match that Create has delivered, and that has not ended.

@@ -109,7 +109,11 @@ async function serveMatch(route: string, matchId: string, servers: string[]): Pr
   if (route === "POST /end") {
     // The outcome comes from the loop below, so a match that had crashed keeps its refund.
     store.stop(matchId);
-    return [200, { result: await stadion.endMatch(match) }];
+    // A stored result needs only its own region.
+    const result = await stadion.endMatch(stored ?? match);
+    // The ID also reaches the servers that were replaced, and one that is being allocated.
+    if (stored) stadion.endMatch(match).catch((error: Error) => console.error(error.message));
+    return [200, { result }];
   }
   // A stored result is safer than an ID, which can have a second server after a failover.
   const found = await stadion.getMatch(stored ?? match);

@@ -106,7 +106,9 @@ test("calls by ID are quick in a mesh of six regions, also with dead ones", () =
         expect(await duration(context, () => client.confirm(match))).toBeLessThan(1000);
         expect(await duration(context, () => client.getMatch(match))).toBeLessThan(600);
         for (const result of ["Ended", "AlreadyEnded"])
-          expect(await duration(context, () => expect(client.endMatch(match)).resolves.toBe(result))).toBeLessThan(600);
+          expect(
+            await duration(context, () => expect(client.endMatch({ ...match, region: home })).resolves.toBe(result)),
+          ).toBeLessThan(600);
       }
     }
   }));
@@ -119,7 +121,7 @@ test.for(LAYOUTS.flatMap((layout) => (["refused", "silent"] as const).map((how) 
       for (const region of TWO) await clientOf(region).allocate({ ...named(region), claimTimeoutSeconds: 60 });
       kill(context, "us", how);
       await client().confirm(named("eu"));
-      expect(await client().endMatch(named("eu"))).toBe("Ended");
+      await expect(client().endMatch(named("eu"))).rejects.toThrow("has ended on game server");
       const rejoin: AllocateRequest = {
         fleet: "duel",
         multiCluster: layout !== "URLs",

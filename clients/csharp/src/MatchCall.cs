@@ -41,10 +41,15 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
 
     public bool AsksAll => !IsExact && !context.SameCluster && context.Endpoints.Count > 1;
 
+    /// <summary>An end by ID excuses no outage, because the server that it has ended may be a second one, without the players.</summary>
+    private bool NeedsEvery => AsksAll && method == "end" && string.IsNullOrEmpty((string?)request["region"]);
+
+    private bool MayStop => isDone && !NeedsEvery;
+
     /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
     private Answer Best => answers.MaxBy(each => (RankOf(each.Body), each.Body.Generation, Body.Time(each.Body.StartedAt)));
 
-    /// <summary>Succeeds without an unreachable cluster, unless that is known to have the match. Own is the server that this client got for the ID.</summary>
+    /// <summary>Except for an end, it succeeds without an unreachable cluster, unless that is known to have the match. Own is the server that this client got for the ID.</summary>
     public async Task<Answer> RunAsync(KnownServer? own = null)
     {
         var known = method == "confirm" && AsksAll ? await ResolveAsync().ConfigureAwait(false) : [];
@@ -115,13 +120,13 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>Throws unless it has an answer.</summary>
     private async Task AskClustersAsync()
     {
-        for (var round = 0; open.Count > 0 && !isDone; round++)
+        for (var round = 0; open.Count > 0 && !MayStop; round++)
         {
             var lastErrors = open.Select(errors.GetValueOrDefault);
             if (round > 0 && !await context.Budget.PauseAsync(round, lastErrors, deadline, context.Cancellation).ConfigureAwait(false)) break;
             foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
             var groups = Groups().ToList();
-            foreach (var group in groups.TakeWhile(_ => !isDone))
+            foreach (var group in groups.TakeWhile(_ => !MayStop))
             {
                 var remainingMs = Math.Max(1, deadline - Clock.NowMs);
                 var isLastChance = group == groups[^1] && group.Length == 1 && round > 0;
@@ -129,6 +134,12 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
                 var outcomes = await Task.WhenAll(group.Select(each => AttemptAsync(each, limitMs, round))).ConfigureAwait(false);
                 foreach (var (endpoint, outcome) in group.Zip(outcomes)) Note(endpoint, outcome);
             }
+        }
+        var silent = string.Join(" or ", errors.Where(each => IsOutage(each.Value)).Select(each => each.Key.Url));
+        if (NeedsEvery && silent != "" && answers.Count > 0 && RankOf(Best.Body) > Rank.Unknown)
+        {
+            var message = $"the match has ended on game server {Best.Body.GameServerName}, but may still run at {silent}, which could not be asked";
+            throw new UnavailableException($"{message}: repeat the call, or pass the allocation's result") { Reason = "UNAVAILABLE" };
         }
         // A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
         var failures = errors.Values.Where(each =>
@@ -179,7 +190,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             return;
         }
         var error = (AllocatorException)outcome;
-        if (IsShared(error)) throw error;
+        if (IsShared(error) && !NeedsEvery) throw error;
         if (error is ServerEndedException ? context.SameCluster || IsExact : context.SameCluster && error is MatchNotFoundException) throw error;
         if (!(RetriesUnavailable ? IsOutage(error) : error is OverloadedException)) open.Remove(endpoint);
         if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;

@@ -109,7 +109,7 @@ export const doubtAmong = (errors: readonly AllocatorError[]): AllocatorError | 
 export const asksAll = ({ isExact }: Question, { sameCluster, endpoints }: CallContext): boolean =>
   !isExact && !sameCluster && endpoints.length > 1;
 
-/** Succeeds without an unreachable cluster, unless that is known to have the match. `own` is the server that this client got for the ID. */
+/** Except for an end, it succeeds without an unreachable cluster, unless that is known to have the match. `own` is the server that this client got for the ID. */
 export async function askForMatch(question: Question, context: CallContext, own?: KnownServer): Promise<Answer> {
   const deadline = performance.now() + context.timeoutMs;
   const rest = (): CallContext => ({ ...context, timeoutMs: deadline - performance.now() });
@@ -176,6 +176,8 @@ class MatchCall {
   readonly #question: Question;
   readonly #context: CallContext;
   readonly #asksAll: boolean;
+  /** An end by ID excuses no outage, because the server that it has ended may be a second one, without the players. */
+  readonly #needsEvery: boolean;
   /** The endpoints that are worth another attempt. */
   readonly #open: Set<Endpoint>;
   readonly #errors = new Map<Endpoint, AllocatorError>();
@@ -186,13 +188,14 @@ class MatchCall {
     this.#question = question;
     this.#context = context;
     this.#asksAll = asksAll(question, context);
+    this.#needsEvery = this.#asksAll && question.method === "end" && !(question.body as Body).region;
     this.#open = new Set(context.endpoints);
   }
 
   async run(): Promise<[Answer, ...Answer[]]> {
     const { endpoints, budget, timeoutMs, signal } = this.#context;
     const deadline = performance.now() + timeoutMs;
-    for (let round = 0; this.#open.size > 0 && !this.#isDone; round++) {
+    for (let round = 0; this.#open.size > 0 && !this.#mayStop; round++) {
       const lastErrors = [...this.#open].map((each) => this.#errors.get(each));
       if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
       for (const endpoint of endpoints) endpoint.recheck();
@@ -203,10 +206,14 @@ class MatchCall {
         const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
         const attempts = group.map(async (each) => [each, await this.#attempt(each, limitMs, round)] as const);
         for (const [endpoint, outcome] of await Promise.all(attempts)) this.#note(endpoint, outcome);
-        if (this.#isDone) break;
+        if (this.#mayStop) break;
       }
     }
     return this.#result();
+  }
+
+  get #mayStop(): boolean {
+    return this.#isDone && !this.#needsEvery;
   }
 
   /** The endpoints of a group are asked at once. */
@@ -253,7 +260,7 @@ class MatchCall {
       this.#open.delete(endpoint);
       return;
     }
-    if (isShared(outcome)) throw outcome;
+    if (isShared(outcome) && !this.#needsEvery) throw outcome;
     if (outcome instanceof ServerEndedError && (sameCluster || isExact)) throw outcome;
     if (outcome instanceof MatchNotFoundError && sameCluster) throw outcome;
     const isOpen = retriesUnavailable ? isOutage(outcome) : outcome instanceof OverloadedError;
@@ -263,6 +270,13 @@ class MatchCall {
 
   #result(): [Answer, ...Answer[]] {
     const [best, ...others] = this.#answers;
+    const silent = [...this.#errors].flatMap(([{ url }, error]) => (isOutage(error) ? [url] : []));
+    if (this.#needsEvery && best && rankOf(best.body) > RANK.unknown && silent.length > 0)
+      throw new UnavailableError(
+        `the match has ended on game server ${best.body.gameServerName}, but may still run at ${silent.join(" or ")}, ` +
+          "which could not be asked: repeat the call, or pass the allocation's result",
+        { reason: "UNAVAILABLE" },
+      );
     // A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
     const needsAll = this.#asksAll && ["confirm", "end"].includes(this.#question.method);
     const all = [...this.#errors.values()].filter(

@@ -25,13 +25,30 @@ async function twoClusters() {
 }
 
 export const OUTAGES: Scenarios = {
-  async "a new client confirms and ends by ID while another cluster is dead"(open) {
+  async "while another cluster is dead, a new client confirms by ID, but an end by ID says that it is incomplete"(
+    open,
+  ) {
     const { us, near, url } = await twoClusters();
     near.close();
-    await (await open({ url })).allocate(CLAIMED);
+    const result = await (await open({ url })).allocate(CLAIMED);
     await (await open({ url })).confirm(match);
     expect(await isConfirmed(us, "us-1")).toBe(true);
-    for (const result of ["Ended", "AlreadyEnded"]) expect(await (await open({ url })).endMatch(match)).toBe(result);
+    const client = await open({ url });
+    const message = expect.stringMatching(`ended on game server us-1, .* ${url[0]},`);
+    for (const _ of ["first", "repeat"]) {
+      await expect(client.endMatch(match, { timeoutMs: 1500 })).rejects.toMatchObject({ ...UNAVAILABLE, message });
+      expect(await us.allocated()).toEqual([]);
+    }
+    expect(await client.endMatch(result)).toBe("AlreadyEnded");
+  },
+
+  async "an end by ID with a region needs only a URL that leads there"(open) {
+    const { eu, us, near, far, url } = await twoClusters();
+    await eu.forwardTo({ us });
+    await (await open({ url: far.url })).allocate(match);
+    far.close();
+    expect(await (await open({ url })).endMatch({ ...match, region: "us" })).toBe("Ended");
+    expect([near.posts.length > 0, await us.allocated()]).toEqual([true, []]);
   },
 
   async "a silent last URL leaves time for one that has recovered"(open) {
@@ -68,15 +85,16 @@ export const OUTAGES: Scenarios = {
     expect(await (await open({ url: url.toReversed() })).allocate(match)).toMatchObject({ name });
   },
 
-  async "a shared server's refusal outranks another cluster's outage"(open) {
+  async "a shared server's refusal outranks another cluster's outage only for its result"(open) {
     const { far, url } = await twoClusters();
     const client = await open({ url });
     const result = await client.allocate(match);
     await client.allocate(GUEST);
     far.close();
-    for (const caller of [client, await open({ url })])
-      for (const name of [match, result])
-        await expect(caller.endMatch(name)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
+    for (const caller of [client, await open({ url })]) {
+      await expect(caller.endMatch(result)).rejects.toMatchObject({ reason: "SERVER_SHARED" });
+      await expect(caller.endMatch(match, BRIEFLY)).rejects.toMatchObject(UNAVAILABLE);
+    }
   },
 
   async "a leaked server's refusal does not keep a client from ending its own"(open) {
@@ -107,9 +125,9 @@ export const OUTAGES: Scenarios = {
     far.close();
     for (const method of ["getMatch", "confirm", "endMatch"] as const)
       await expect(client[method](match, BRIEFLY)).rejects.toMatchObject(UNAVAILABLE);
-    await (await open({ url })).allocate({ ...CLAIMED, replaces: "us-1" });
+    const replacement = await (await open({ url })).allocate({ ...CLAIMED, replaces: "us-1" });
     await client.confirm(match);
-    expect(await client.endMatch(match)).toBe("Ended");
+    expect(await client.endMatch(replacement)).toBe("Ended");
   },
 
   async "a confirmation keeps trying a cluster that has said that it runs the match"(open) {

@@ -56,7 +56,7 @@ export function wasKilledBeforeFirstSave({ entry, ofServer, facts }: Evidence): 
 export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
   select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
 
-export const meetsApiOutage = (call: EntryOf<"called">, region: string | undefined, facts: Facts): boolean =>
+const meetsApiOutage = (call: EntryOf<"called">, region: string | undefined, facts: Facts): boolean =>
   apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
 
 export const LONGEST_ELECTION_MS = 20_000;
@@ -185,20 +185,6 @@ export function isUnchecked(call: EntryOf<"called">, region: string | undefined,
   return (
     failure !== undefined &&
     !calls.some(({ since }) => failure.at + FIRST_CHECK_MS <= since && since < call.since - CHECK_ROUND_TRIP_MS)
-  );
-}
-
-/** Whether `endMatch` by ID has ended a second server, which a repeat took while `home` was silent. */
-export function hasEndedSpare(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
-  const { facts } = evidence;
-  if (entry.call !== "end" || entry.server || entry.result !== "Ended") return false;
-  return select(between(facts.history, entry.since, entry.at), "stored", { by: "allocator" }).some(
-    ({ server, state, at }) =>
-      state !== "Allocated" &&
-      facts.stateAt(server, at - 1)?.match === entry.match &&
-      callsThatTook({ ...evidence, entry: { ...entry, server }, ofServer: facts.ofServer(server, at) }, home).some(
-        (each) => each.call === "repeat" && isCutOff(each, home, facts),
-      ),
   );
 }
 

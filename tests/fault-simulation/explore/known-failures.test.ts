@@ -288,22 +288,6 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ region: "eu" }, { spare: "us-b" }],
   },
-  "endMatch by ID ends only the second server that a repeat took while the match's region was silent": {
-    history: ({ silentAt = 19, endsSecond = true }) => [
-      [playing("us-a"), silent("us", silentAt, 40), repeat()],
-      endsSecond && [stored("eu-b", "allocator", "Shutdown", 31), became("eu-b", "Shutdown", 31)],
-      called("end", 30, 32, { result: "Ended" }),
-    ],
-    misses: [{ silentAt: 29 }, { endsSecond: false }],
-  },
-  "endMatch by ID ends only a repeat's second server while the match's region lacks its API server": {
-    history: ({ region = "us", outageEnd = 50, endsSecond = true, server = undefined }) => [
-      [playing("us-a"), silent("us", 19, 23), repeat(), outage(region, 35, outageEnd)],
-      endsSecond && [stored("eu-b", "allocator", "Shutdown", 41), became("eu-b", "Shutdown", 41)],
-      called("end", 40, 42, { server, result: "Ended" }),
-    ],
-    misses: [{ region: "eu" }, { outageEnd: 39 }, { endsSecond: false }, { server: "us-a" }],
-  },
   "a rejoin confirms the second server that a repeat took while the match's region was silent": {
     history: ({ silentAt = 19, rejoined = "eu-b" }) => [
       [playing("us-a"), silent("us", silentAt, 40), repeat()],
@@ -372,14 +356,6 @@ const EXAMPLES: Record<string, Example> = {
       called("confirm", 20, 24, { error: "UnavailableError", message }),
     ],
     misses: [{ hasFinished: false }, { message: "http://eu.invalid: no response" }],
-  },
-  "endMatch by ID ends its match, but fails if another region is recovering from a restore and then dies": {
-    history: ({ hasEnded = true, isRestored = true }) => [
-      [playing("eu-a"), isRestored && restore("us", 10), dead("us", 21)],
-      hasEnded && { type: "cut", match, server: "eu-a", at: 20.5 },
-      called("end", 20, 25, { error: "OutcomeUnknownError" }),
-    ],
-    misses: [{ hasEnded: false }, { isRestored: false }],
   },
   "getMatch returns the lost server just after its replacement": {
     history: ({ since = 21.5 }) => [

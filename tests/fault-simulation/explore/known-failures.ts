@@ -13,13 +13,11 @@ import {
   type Evidence,
   endedBeforeFirstCheck,
   endedDuringLookup,
-  hasEndedSpare,
   isCutOff,
   isUnchecked,
   LONGEST_ELECTION_MS,
   mayLackEnd,
   mayLackMatch,
-  meetsApiOutage,
   ofCall,
   outagesBeforeElection,
   prolongedRestore,
@@ -258,24 +256,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     ),
   },
   {
-    name: "endMatch by ID ends only the second server that a repeat took while the match's region was silent",
-    rules: ["a running match is not reported as over"],
-    features: ["keys", "repeats", "end-match"],
-    isById: true,
-    shows: ofCall(
-      (entry, home, evidence) => isCutOff(entry, home, evidence.facts) && hasEndedSpare(entry, home, evidence),
-    ),
-  },
-  {
-    name: "endMatch by ID ends only a repeat's second server while the match's region lacks its API server",
-    rules: ["a running match is not reported as over"],
-    features: ["keys", "repeats", "end-match"],
-    isById: true,
-    shows: ofCall(
-      (entry, home, evidence) => meetsApiOutage(entry, home, evidence.facts) && hasEndedSpare(entry, home, evidence),
-    ),
-  },
-  {
     name: "a rejoin confirms the second server that a repeat took while the match's region was silent",
     rules: ["no server leaks"],
     features: ["keys", "claims", "repeats", "rejoins"],
@@ -351,18 +331,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     features: ["keys", "claims", "dead-region"],
     isById: true,
     shows: ofCall(endedDuringLookup),
-  },
-  {
-    name: "endMatch by ID ends its match, but fails if another region is recovering from a restore and then dies",
-    rules: ["a call fails only because of a fault"],
-    features: ["end-match", "restore", "dead-region"],
-    isById: true,
-    shows: ofCall(({ call, server, error, since, at }, home, { ofMatch, facts }) => {
-      const [dead] = select(between(facts.history, since, at), "fault", { fault: "dead-region" });
-      if (call !== "end" || server || error !== "OutcomeUnknownError" || !dead || dead.region === home) return false;
-      const faults = facts.faults(["allocator"], { region: dead.region }, since, since);
-      return faults.some(({ fault }) => fault === "restore") && select(between(ofMatch, since, at), "cut").length > 0;
-    }),
   },
   {
     name: "getMatch returns the lost server just after its replacement",

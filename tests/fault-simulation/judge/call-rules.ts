@@ -219,12 +219,13 @@ function awaitedBadLoad(entry: Called, facts: Facts): boolean {
   );
 }
 
-/** A call about a running match depends only on that match's region. Any other may need them all. */
+/** A call about a running match depends only on that match's region, unless it is an end by ID. Any other may need them all. */
 function failedCall(entry: Called, facts: Facts): Finding {
   const { call, match, error, since, at } = entry;
-  const running = ["get", "join", "confirm", "end"].includes(call)
-    ? facts.playing(match, since, call === "get" || call === "join" ? at : since + 1)
-    : undefined;
+  const running =
+    ["get", "join", "confirm"].includes(call) || (call === "end" && entry.server)
+      ? facts.playing(match, since, call === "get" || call === "join" ? at : since + 1)
+      : undefined;
   return {
     wrong: error && !ANSWERS.includes(error),
     excused: isHindered(entry, facts.regionOf(running?.server), facts) || awaitedBadLoad(entry, facts),

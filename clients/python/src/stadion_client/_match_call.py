@@ -104,7 +104,7 @@ def asks_all(question: Question, context: Context) -> bool:
 
 
 async def ask_for_match(question: Question, context: Context, own: KnownServer | None) -> Answer:
-    """Succeeds without an unreachable cluster, unless that is known to have the match.
+    """Except for an end, it succeeds without an unreachable cluster, unless that is known to have the match.
 
     `own` is the server that this client got for the ID.
     """
@@ -172,6 +172,8 @@ async def ask_clusters(question: Question, context: Context) -> list[Answer]:
 class _MatchCall:
     def __init__(self, question: Question, context: Context) -> None:
         self._question, self._context, self._asks_all = question, context, asks_all(question, context)
+        # An end by ID excuses no outage, because the server that it has ended may be a second one, without the players.
+        self._needs_every = self._asks_all and question.method == "end" and not question.body.get("region")
         # The endpoints that are worth another attempt.
         self._open = list(context.endpoints)
         self._errors: dict[Endpoint, AllocatorError] = {}
@@ -181,7 +183,7 @@ class _MatchCall:
     async def run(self) -> list[Answer]:
         context = self._context
         deadline, number = time.monotonic() + context.timeout, 0
-        while self._open and not self._is_done:
+        while self._open and not self._may_stop():
             last_errors = map(self._errors.get, self._open)
             if number and not await context.budget.pause(number, last_errors, deadline, context.cancel):
                 break
@@ -195,10 +197,13 @@ class _MatchCall:
                 outcomes = await at_once([self._attempt(each, limit, number) for each in group], context.cancel)
                 for endpoint, outcome in zip(group, outcomes, strict=True):
                     self._note(endpoint, outcome)
-                if self._is_done:
+                if self._may_stop():
                     break
             number += 1
         return self._result()
+
+    def _may_stop(self) -> bool:
+        return self._is_done and not self._needs_every
 
     def _groups(self) -> list[list[Endpoint]]:
         """The endpoints of a group are asked at once."""
@@ -240,7 +245,7 @@ class _MatchCall:
             self._errors.pop(endpoint, None)
             self._open.remove(endpoint)
             return
-        if outcome.reason == "SERVER_SHARED":
+        if outcome.reason == "SERVER_SHARED" and not self._needs_every:
             raise outcome
         if isinstance(outcome, ServerEndedError) and (same_cluster or self._question.is_exact):
             raise outcome
@@ -252,6 +257,13 @@ class _MatchCall:
             self._errors[endpoint] = outcome
 
     def _result(self) -> list[Answer]:
+        silent = [each.url for each, error in self._errors.items() if isinstance(error, OUTAGES)]
+        if self._needs_every and silent and self._answers and _rank(best := self._answers[0][0]) > UNKNOWN:
+            raise UnavailableError(
+                f"the match has ended on game server {best.get('gameServerName')}, but may still run at "
+                f"{' or '.join(silent)}, which could not be asked: repeat the call, or pass the allocation's result",
+                reason="UNAVAILABLE",
+            )
         errors = list(self._errors.values())
         if self._is_done:
             # A cluster that refuses a write would refuse every later one too, so the caller must learn of it.

@@ -89,7 +89,7 @@ describe("every call", () => {
     },
   );
 
-  test.each(["getMatch", "confirmMatch", "endMatch"] as const)(
+  test.each(["getMatch", "confirmMatch"] as const)(
     "does not wait for a dark cluster once the match is found: %s",
     async (method) => {
       const { call } = open({ local: runs("a"), us: { all: SILENT, lookups: "none" } });
@@ -97,16 +97,13 @@ describe("every call", () => {
     },
   );
 
-  test.each(["getMatch", "confirmMatch", "endMatch"] as const)(
-    "waits for a slow cluster beside a dark one: %s",
-    async (method) => {
-      const slow = runs("b", { generation: 2, afterMs: 1500 });
-      const { call } = open({ local: runs("a"), us: slow, asia: { all: SILENT, lookups: "none" } });
-      expect(await call(method, BY_ID)).toMatchObject(
-        method === "confirmMatch" ? { unreachable: ["asia"] } : { gameServerName: "b" },
-      );
-    },
-  );
+  test.each(["getMatch", "confirmMatch"] as const)("waits for a slow cluster beside a dark one: %s", async (method) => {
+    const slow = runs("b", { generation: 2, afterMs: 1500 });
+    const { call } = open({ local: runs("a"), us: slow, asia: { all: SILENT, lookups: "none" } });
+    expect(await call(method, BY_ID)).toMatchObject(
+      method === "confirmMatch" ? { unreachable: ["asia"] } : { gameServerName: "b" },
+    );
+  });
 
   test("to one cluster gets all of the time, and ends when its caller leaves", async () => {
     const { call, clock } = open({ local: runs("a", { afterMs: 9500 }) });
@@ -116,11 +113,11 @@ describe("every call", () => {
     expect(await call("endMatch", BY_ID, { signal: caller.signal })).toMatchObject({ ms: 100 });
   });
 
-  test("to several clusters goes on after its response, so that a slow one still ends its server", async () => {
+  test("to several clusters goes on after its caller has left, so that a slow one still ends its server", async () => {
     const { call, us, clock } = open({ local: runs("a"), us: runs("b", { afterMs: 5000 }) });
     const caller = new AbortController();
     clock.after(2500, () => caller.abort());
-    expect(await call("endMatch", BY_ID, { signal: caller.signal })).toMatchObject({ unreachable: ["us"], ms: 2000 });
+    expect(await call("endMatch", BY_ID, { signal: caller.signal })).toMatchObject({ result: "Ended", ms: 5000 });
     expect(us.asked.map(({ call }) => call.signal.aborted)).toEqual([false]);
   });
 
@@ -382,21 +379,17 @@ describe("endMatch", () => {
     expect(await call("endMatch", BY_ID)).toMatchObject({ result: "Ended", gameServerName: "c" });
   });
 
-  test.each([
-    ["MatchEnded", { result: "AlreadyEnded", unreachable: ["us"] }],
-    ["Completed", { result: "AlreadyEnded", unreachable: ["us"] }],
-    ["Crashed", fails("UNAVAILABLE")],
-    ["Replaced", fails("UNAVAILABLE")],
-  ])("during an outage elsewhere, succeeds only if the match cannot go on there: %s", async (reason, result) => {
-    expect(await open({ local: already(reason), us: { all: DOWN } }).call("endMatch", BY_ID)).toMatchObject(result);
-  });
+  test.each(["MatchEnded", "Completed", "Crashed", "Replaced"])(
+    "fails during an outage elsewhere: %s",
+    async (reason) => {
+      const { call } = open({ local: already(reason), us: { all: DOWN } });
+      expect(await call("endMatch", BY_ID)).toMatchObject(fails("UNAVAILABLE"));
+    },
+  );
 
-  test.each([
-    ["a crash", "Crashed", BY_ID, { result: "Ended", gameServerName: "b" }],
-    ["a normal end", "Completed", BY_ID, { result: "AlreadyEnded", ms: 2000 }],
-  ])("waits for a slow cluster only if the match may go on there: %s", async (_, reason, request, result) => {
+  test.each(["Crashed", "Completed"])("waits for a slow cluster, where the match may go on: %s", async (reason) => {
     const { call } = open({ local: already(reason), us: runs("b", { afterMs: 5000 }) });
-    expect(await call("endMatch", request)).toMatchObject(result);
+    expect(await call("endMatch", BY_ID)).toMatchObject({ result: "Ended", gameServerName: "b" });
   });
 
   test("of a server by its name does not stop at the end of an earlier match there", async () => {
@@ -413,16 +406,16 @@ describe("endMatch", () => {
   });
 
   test.each([
-    ["is overloaded and runs the match", { ...runs("b"), endMatch: OVERLOADED }, fails("OVERLOADED")],
-    ["is overloaded and has no server", { endMatch: OVERLOADED }, { unreachable: ["eu", "us"] }],
-    ["has only a frozen cache", { ...runs("b"), endMatch: DOWN, lookups: "cache" }, { unreachable: ["eu", "us"] }],
+    ["is overloaded and runs the match", { ...runs("b"), endMatch: OVERLOADED }, fails("UNAVAILABLE")],
+    ["is overloaded and has no server", { endMatch: OVERLOADED }, fails("UNAVAILABLE")],
+    ["has only a frozen cache", { ...runs("b"), endMatch: DOWN, lookups: "cache" }, fails("UNAVAILABLE")],
     ["refuses permission and runs the match", { ...runs("b"), endMatch: FORBIDDEN }, fails("BAD_POLICY")],
-    ["refuses permission and has no server", { endMatch: FORBIDDEN }, { unreachable: ["eu"] }],
+    ["refuses permission and has no server", { endMatch: FORBIDDEN }, { result: "Ended" }],
     ["refuses permission and is paused", { endMatch: FORBIDDEN, resolveMatch: DOWN }, { result: "Ended" }],
-    ["runs Agones", { all: AGONES }, { unreachable: ["eu"] }],
+    ["runs Agones", { all: AGONES }, { result: "Ended" }],
     ["shares the match's server", { endMatch: SHARED }, fails("SERVER_SHARED")],
   ] as const)("ends the match here, while another cluster %s", async (_, us, result) => {
-    const { call } = open({ local: runs("a"), eu: { all: DOWN }, us });
+    const { call } = open({ local: runs("a"), us });
     expect(await call("endMatch", BY_ID)).toMatchObject(result);
   });
 
@@ -431,14 +424,16 @@ describe("endMatch", () => {
     expect(await call("endMatch", BY_SERVER)).toMatchObject({ result: "AlreadyEnded" });
   });
 
-  test("does not wait for a cluster that has only a frozen cache", async () => {
-    const { call } = open({ local: runs("a"), us: { all: SILENT, lookups: "cache" } });
-    expect(await call("endMatch", BY_ID)).toMatchObject({ result: "Ended", ms: 0 });
+  test("says what it has ended and whom it could not ask, unless it has a region", async () => {
+    const { call } = open({ local: {}, eu: runs("a"), us: { all: SILENT }, asia: { all: DOWN } });
+    const { error } = await call("endMatch", BY_ID);
+    expect(error).toMatch(/^UNAVAILABLE: .* ended on game server a, .* "asia" or "us"/);
+    expect(await call("endMatch", { ...BY_ID, region: "eu" })).toMatchObject({ result: "Ended", ms: 0 });
   });
 
   test("does not wait long for a silent cluster after a shared server's refusal", async () => {
     const { call } = open({ local: { endMatch: SHARED }, us: { all: SILENT } });
-    expect(await call("endMatch", BY_ID)).toMatchObject({ ...fails("SERVER_SHARED"), ms: 2000 });
+    expect(await call("endMatch", BY_ID)).toMatchObject({ ...fails("UNAVAILABLE"), ms: 2000 });
   });
 
   test.each([

@@ -6,7 +6,6 @@ import {
   decideConfirm,
   decideConfirmDoubts,
   decideEnd,
-  decideEndChecks,
   decideEndDoubts,
   type Verdict,
 } from "./decide-verdicts.ts";
@@ -98,18 +97,18 @@ test.for<Row>([
   ["an ID", ["not found", "crashed"], "crashed"],
   ["an ID", ["completed", "ended"], "ended"],
   ["an ID", ["ended", "ended a replacement"], "ended a replacement"],
-  ["an ID", ["ended", "down", "busy"], "ended", ["down", "busy"]],
+  ["an ID", ["ended", "down", "busy"], "down"],
   ["an ID", ["ended", "down, runs it"], "down, runs it"],
   ["an ID", ["ended", "invalid"], "invalid"],
   ["an ID", ["ended", "Agones"], "ended"],
   ["an ID", ["ended", "forbids"], "ended"],
   ["an ID", ["ended", "forbids, runs it"], "forbids, runs it"],
-  ["an ID", ["completed", "down"], "completed", ["down"]],
+  ["an ID", ["completed", "down"], "down"],
   ["an ID", ["crashed", "down"], "down"],
   ["an ID", ["crashed", "forbids"], "forbids"],
   ["an ID", ["crashed", "forbids, lacks it"], "crashed"],
   ["an ID", ["ended", "shared"], "shared"],
-  ["an ID", ["down", "shared"], "shared"],
+  ["an ID", ["down", "shared"], "down"],
   ["an ID", ["shared", "down, runs it"], "down, runs it"],
   ["a server", ["crashed", "down", "shared"], "crashed"],
   ["a server", ["down, runs it", "shared"], "shared"],
@@ -117,7 +116,6 @@ test.for<Row>([
   ["a world", ["ended", "down, runs it"], "ended"],
 ])("endMatch by %s, with the replies %j, gives %j", ([name, places, result, unreachable]) => {
   const answers = answersOf(name, places);
-  const atHome = decideEndChecks(answers).filter(runsIt);
-  const { doubts, known } = decideEndDoubts(answers, atHome);
-  expectVerdict(decideEnd(answers, atHome, blockerOf(answers, doubts, known)), result, unreachable);
+  const { doubts, known } = decideEndDoubts(answers);
+  expectVerdict(decideEnd(answers, blockerOf(answers, doubts, known)), result, unreachable);
 });

@@ -18,7 +18,7 @@ export type Verdict<Reply, E> =
   | { readonly type: "reply"; readonly reply: Reply; readonly unreachable?: readonly E[] }
   | { readonly type: "fail"; readonly error: E | undefined };
 
-const isOutage = ({ reason }: PlaceError): boolean => reason === "UNAVAILABLE" || reason === "OVERLOADED";
+export const isOutage = ({ reason }: PlaceError): boolean => reason === "UNAVAILABLE" || reason === "OVERLOADED";
 const hasEnded = ({ reason }: PlaceError): boolean => reason === "SERVER_ENDED";
 const isShared = ({ reason }: PlaceError): boolean => reason === "SERVER_SHARED";
 
@@ -48,42 +48,35 @@ interface EndReply {
 const isOver = ({ result, endReason }: EndReply): boolean =>
   result === "Ended" || ["MatchEnded", "Completed"].includes(endReason);
 
-/** Whether the other places need little more time after this reply. */
-export const isFinalEnd = (reply: EndReply, request: Query): boolean =>
-  isById(request) ? isOver(reply) : reply.result === "Ended";
+/** Whether the other places need little more time after this reply. A call by ID fails without theirs. */
+export const isFinalEnd = (reply: EndReply, request: Query): boolean => !isById(request) && reply.result === "Ended";
 
 /** The reply that says that the match has ended. Of several, the one from its latest server. */
-function endIn<Reply extends EndReply>(replies: readonly Reply[]): Reply | undefined {
+export function endIn<Reply extends EndReply>(replies: readonly Reply[]): Reply | undefined {
   const latest = replies.toSorted((a, b) => b.generation - a.generation);
   return latest.find(({ result }) => result === "Ended") ?? latest.find(({ result }) => result === "AlreadyEnded");
 }
 
-/** The outages that count only if their cluster's cache says that it runs the match. Those are `atHome` below. */
-export function decideEndChecks<E extends PlaceError>({ request, replies, errors }: Answers<EndReply, E>): E[] {
+/** A call by ID excuses no outage, because the server that it has ended may be a second one, without the players. */
+export function decideEndDoubts<E extends PlaceError>({
+  request,
+  replies,
+  errors,
+}: Answers<EndReply, E>): { readonly doubts: readonly E[]; readonly known: Known } {
   const end = endIn(replies);
-  return isById(request) && (errors.some(isShared) || (end && isOver(end))) ? errors.filter(isOutage) : [];
-}
-
-export function decideEndDoubts<E extends PlaceError>(
-  { request, replies, errors }: Answers<EndReply, E>,
-  atHome: readonly E[],
-): { readonly doubts: readonly E[]; readonly known: Known } {
-  const end = endIn(replies);
-  if ((end && !isById(request)) || errors.some(isShared)) return { doubts: [], known: { type: "nothing" } };
-  if (!end || !isOver(end)) return { doubts: errors, known: { type: "nothing" } };
-  return { doubts: errors.filter((each) => !isOutage(each) || atHome.includes(each)), known: { type: "over" } };
+  if (end && !isById(request)) return { doubts: [], known: { type: "nothing" } };
+  if (errors.some(isShared))
+    return { doubts: isById(request) ? errors.filter(isOutage) : [], known: { type: "nothing" } };
+  return { doubts: errors, known: { type: end && isOver(end) ? "over" : "nothing" } };
 }
 
 export function decideEnd<Reply extends EndReply, E extends PlaceError>(
   { request, replies, errors }: Answers<Reply, E>,
-  atHome: readonly E[],
   blocker: E | undefined,
 ): Verdict<Reply, E> {
   const end = endIn(replies);
   if (end && !isById(request)) return { type: "reply", reply: end };
-  const shared = errors.find(isShared);
-  if (shared) return { type: "fail", error: atHome[0] ?? shared };
-  if (end && !blocker) return { type: "reply", reply: end, unreachable: errors.filter(isOutage) };
-  const [reply] = replies;
-  return reply && errors.length === 0 ? { type: "reply", reply } : { type: "fail", error: blocker ?? errors[0] };
+  const error = blocker ?? errors.find(isShared) ?? (end ? undefined : errors[0]);
+  const reply = end ?? replies[0];
+  return reply && !error ? { type: "reply", reply } : { type: "fail", error };
 }

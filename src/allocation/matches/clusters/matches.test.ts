@@ -97,9 +97,9 @@ test("a region that is down hides only its own matches, and is never taken to ha
   expect(await call("listMatches", {})).toMatchObject({ matches: [match], unreachable: ["asia"] });
   for (const method of ["getMatch", "confirmMatch", "endMatch"] as const)
     await expect(call(method, { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
-  for (const method of ["confirmMatch", "endMatch"] as const)
-    expect(await call(method, match)).toMatchObject({ unreachable: ["asia"] });
-  expect(await call("endMatch", match)).toMatchObject({ result: "AlreadyEnded", unreachable: ["asia"] });
+  expect(await call("confirmMatch", match)).toMatchObject({ unreachable: ["asia"] });
+  await expect(call("endMatch", match)).rejects.toThrow(/UNAVAILABLE: .* has ended on .* "asia"/);
+  expect(await call("endMatch", { ...match, region: "us" })).toMatchObject({ result: "AlreadyEnded" });
 });
 
 test("no write succeeds without a region that says that it runs the match", async () => {
@@ -111,21 +111,21 @@ test("no write succeeds without a region that says that it runs the match", asyn
   });
   for (const { allocate } of [asia, us]) await allocate({ matchId: "m-1" });
   for (const method of ["confirmMatch", "endMatch"] as const)
-    await expect(call(method, match)).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+    await expect(call(method, match)).rejects.toThrow(/UNAVAILABLE: .*cluster "asia"/);
   for (const { allocate } of [asia, us]) await allocate({ matchId: "m-2" });
   await us.allocate(GUEST);
   await expect(call("endMatch", { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
 });
 
-test("a shared server's refusal outranks another region's outage", async () => {
+test("a shared server's refusal outranks another region's outage only for a call that names it", async () => {
   const { call, us, asia } = await open({
     matches: (...args) => clock.sleep(50).then(() => asia.matches(...args)) as Promise<never>,
   });
   const { gameServerName } = await asia.allocate({ matchId: "m-1" });
   await asia.allocate(GUEST);
   await us.service.close(0);
-  for (const request of [match, { ...match, gameServerName }])
-    await expect(call("endMatch", request)).rejects.toThrow("SERVER_SHARED");
+  await expect(call("endMatch", { ...match, gameServerName })).rejects.toThrow("SERVER_SHARED");
+  await expect(call("endMatch", match)).rejects.toThrow('UNAVAILABLE: cluster "us"');
 });
 
 test("a slow lookup does not hold up the best server so far, and a better one is confirmed too", async () => {

@@ -1,3 +1,4 @@
+import { shown } from "#api/meta/quote.ts";
 import type {
   AbandonLoadResponse,
   CheckMatchesRequest,
@@ -13,16 +14,19 @@ import type {
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { isExact } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
+import type { Refusal } from "../../failure.ts";
 import { mergePages, resolution } from "../messages.ts";
 import {
   ambiguous,
   checkOneFleet,
   DEFAULT_PAGE_SIZE,
+  describeMatch,
   type Handlers,
   type Input,
   type MatchCall,
   type Method,
   notFound,
+  refusal,
   type ServeMatches,
 } from "../service.ts";
 import { askPlaces, type Failed, type Replies, replyOf, type Send } from "./ask.ts";
@@ -31,9 +35,10 @@ import {
   decideConfirm,
   decideConfirmDoubts,
   decideEnd,
-  decideEndChecks,
   decideEndDoubts,
+  endIn,
   isFinalEnd,
+  isOutage,
   type Verdict,
 } from "./decide-verdicts.ts";
 import { EarlyConfirmation } from "./early-confirmation.ts";
@@ -53,6 +58,14 @@ function respond<Reply>(verdict: Verdict<Reply, Failed>, request: MatchRequest):
   if (verdict.type === "fail") throw verdict.error?.error ?? notFound(request);
   const { reply, unreachable } = verdict;
   return unreachable ? { ...reply, unreachable: unreachable.map(({ place }) => place.cluster) } : reply;
+}
+
+function partlyEnded(request: MatchRequest, { gameServerName }: EndMatchResponse, outages: readonly Failed[]): Refusal {
+  const clusters = outages.map(({ place }) => place.cluster);
+  const message =
+    `${describeMatch(request)} has ended on game server ${gameServerName}, but may still run in cluster ` +
+    `${clusters.map(shown).join(" or ")}, which could not be asked: repeat the call, or name the match's server or region`;
+  return refusal("ServiceUnavailable", "UNAVAILABLE", message, { ended: gameServerName, unreachable: clusters.join() });
 }
 
 /**
@@ -118,10 +131,7 @@ export class AcrossClusters implements Handlers {
     return respond(decideConfirm(answers, blocker), request);
   }
 
-  /**
-   * Ends the match wherever it runs. Once it is over, or its server has refused, a cluster's failure counts only if that
-   * cluster is known to run it.
-   */
+  /** Ends the match wherever it runs. A call by ID ends what it reaches, and then fails if a cluster could not be asked. */
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
     const places = await this.#finder.placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
@@ -129,17 +139,11 @@ export class AcrossClusters implements Handlers {
     const question = { method: "endMatch", request: narrowed, isFound } as const;
     const { values, errors } = await askPlaces(places, question, call, this.#clock);
     const answers = { request, replies: values.map(({ value }) => value), errors };
-    const atHome = await this.#runningMatch(decideEndChecks(answers), narrowed, call);
-    const { doubts, known } = decideEndDoubts(answers, atHome);
+    const { doubts, known } = decideEndDoubts(answers);
     const blocker = await this.#finder.blockingFailure(doubts, known, narrowed, call);
-    return respond(decideEnd(answers, atHome, blocker), request);
-  }
-
-  /** Keeps the outages of the clusters whose cache says that they run the match. */
-  async #runningMatch(outages: readonly Failed[], request: MatchRequest, call: MatchCall): Promise<Failed[]> {
-    const responsive = outages.filter(({ isSilent, place }) => !isSilent && place.lookups === "all");
-    const replies = await Promise.all(responsive.map(({ place }) => this.#resolve([place], request, call)));
-    return responsive.filter((_, at) => replies[at]?.values[0]?.value.state === "Running");
+    const end = endIn(answers.replies);
+    if (end && blocker && isOutage(blocker)) throw partlyEnded(request, end, errors.filter(isOutage));
+    return respond(decideEnd(answers, blocker), request);
   }
 
   /** Lists the servers of a match ID in all clusters that respond, and names the current one. */

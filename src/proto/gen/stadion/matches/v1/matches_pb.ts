@@ -779,7 +779,7 @@ export type EndMatchResponse = Message<"stadion.matches.v1.EndMatchResponse"> & 
   gameServerName: string;
 
   /**
-   * For a match ID: the clusters that did not respond, and may have another server for it.
+   * Always empty. A call by match ID fails if a cluster does not respond.
    *
    * @generated from field: repeated string unreachable = 3;
    */
