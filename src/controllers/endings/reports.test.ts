@@ -32,10 +32,10 @@ function cache() {
         if (old) handler.update?.(object, old);
         else handler.add?.(object);
     },
-    remove: (name: string) => {
+    remove: (name: string, resourceVersion?: string) => {
       const old = lister.get(`default/${name}`);
       lister.delete(`default/${name}`);
-      if (old) for (const handler of handlers) handler.delete?.(old);
+      if (old) for (const handler of handlers) handler.delete?.(old, resourceVersion);
     },
   };
 }
@@ -167,6 +167,18 @@ describe("if the watch of servers is behind that of Pods, as after an etcd resto
     add("a", "Allocated");
     pods.put(podAt(20, DELETING, lost));
     pods.remove("a");
+    servers.put(server("a", "Shutdown", at(version)));
+    expect(ended).toMatchObject([{ ending: { reason } }]);
+  });
+
+  test.each([
+    [10, "Completed"],
+    [30, "PodDeleted"],
+  ])("a Shutdown() at version %i, and an unchanged Pod's removal at 20, is %s", (version, reason) => {
+    const { servers, pods, ended, add } = start();
+    add("a", "Allocated");
+    pods.put(podAt(5));
+    pods.remove("a", "20");
     servers.put(server("a", "Shutdown", at(version)));
     expect(ended).toMatchObject([{ ending: { reason } }]);
   });

@@ -9,7 +9,8 @@ import type { Runnable } from "#runtime/runnable.ts";
 export interface InformerHandler<T> {
   add?(object: T): void;
   update?(object: T, old: T): void;
-  delete?(old: T): void;
+  /** `resourceVersion` is that of the deletion. Only a watch gives it. */
+  delete?(old: T, resourceVersion?: string): void;
   /** Follows the differences of every list but the first. */
   relisted?(): void;
 }

@@ -59,7 +59,7 @@ export async function waitForSync(
 type Difference<T> =
   | { readonly type: "add"; readonly object: T }
   | { readonly type: "update"; readonly object: T; readonly old: T }
-  | { readonly type: "delete"; readonly old: T };
+  | { readonly type: "delete"; readonly old: T; readonly resourceVersion?: string };
 
 /** A watch that ends this quickly without events counts as a failure, to avoid a busy loop. */
 const SHORT_WATCH_MS = 1000;
@@ -214,7 +214,9 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     if (type === "DELETED") {
       if (!cached || cached.metadata.uid !== received.metadata.uid) return;
       this.#cache.delete(key);
-      this.#notify(this.#handlers, [{ type: "delete", old: cached }]);
+      this.#notify(this.#handlers, [
+        { type: "delete", old: cached, resourceVersion: received.metadata.resourceVersion },
+      ]);
       return;
     }
     if (cached && sameVersion(cached, received)) return;
@@ -265,7 +267,7 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
         try {
           if (difference.type === "add") handler.add?.(difference.object);
           else if (difference.type === "update") handler.update?.(difference.object, difference.old);
-          else handler.delete?.(difference.old);
+          else handler.delete?.(difference.old, difference.resourceVersion);
         } catch (error) {
           const key = objectKey(difference.type === "delete" ? difference.old : difference.object);
           this.#log.error({ error, key }, "informer handler failed");

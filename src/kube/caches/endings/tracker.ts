@@ -170,7 +170,7 @@ export class EndingTracker implements Runnable {
           this.#keepVersion(pod, old);
           this.#podChanged(pod);
         },
-        delete: (pod) => this.#podDeleted(pod),
+        delete: (pod, resourceVersion) => this.#podDeleted(pod, resourceVersion),
       }),
     ];
     isNew = true;
@@ -335,7 +335,7 @@ export class EndingTracker implements Runnable {
     if (isSettled || pod.status?.phase === "Failed" || pod.status?.phase === "Succeeded") this.#report(uid, pod);
   }
 
-  #podDeleted(pod: Pod): void {
+  #podDeleted(pod: Pod, resourceVersion = pod.metadata.resourceVersion): void {
     const uid = controllerOf(pod)?.uid;
     const lost = withDeletion(pod, pod.metadata.deletionTimestamp ?? timeText(this.#options.clock.now()));
     const { living, stopping } = this.#servers.get(uid) ?? {};
@@ -343,7 +343,7 @@ export class EndingTracker implements Runnable {
     this.#report(uid, pod);
     if (!living) return;
     living.lostPod = lost;
-    if (!pod.metadata.deletionTimestamp) living.keptUntil = pod;
+    if (!pod.metadata.deletionTimestamp) living.keptUntil = { ...pod, metadata: { ...pod.metadata, resourceVersion } };
   }
 
   #isLateEvidence({ server, hasPod }: Stopping, pod: Pod): boolean {
