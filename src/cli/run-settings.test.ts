@@ -98,3 +98,22 @@ test("an edited value is replaced only by a flag that sets it", async () => {
   await set("reuse/maxMatches", 5);
   expect((await release("--reuse")).err).toContain("reuse.maxMatches");
 });
+
+test("a fleet that began with Recreate can change its strategy again and again, and keeps its surge", async () => {
+  const { run, client } = await openCommandLine();
+  const release = async (flags: string) => {
+    const { code, err } = await run(`run --name arena --replicas 0 ${flags} -- /bin/sh`.split(/ +/));
+    expect(code, err).toBe(0);
+    const fleet = await client.get(FLEETS, "default", "arena");
+    // Only a fleet without a status gets defaults at every update.
+    return (await client.updateStatus(FLEETS, { ...fleet, status: { replicas: 0 } })).spec.strategy;
+  };
+  const rolling = (maxSurge: string) => ({ type: "RollingUpdate", rollingUpdate: { maxSurge, maxUnavailable: "25%" } });
+  expect(await release("--strategy Recreate")).toEqual({ type: "Recreate" });
+  for (const flags of ["--strategy RollingUpdate", "--strategy RollingUpdate", ""])
+    expect(await release(flags)).toEqual(rolling("25%"));
+  await client.patch(FLEETS, "default", "arena", { type: "merge", patch: { spec: { strategy: rolling("50%") } } });
+  expect(await release("--strategy RollingUpdate")).toEqual(rolling("50%"));
+  expect(await release("--strategy Recreate")).toMatchObject({ type: "Recreate" });
+  expect(await release("--strategy RollingUpdate")).toEqual(rolling("50%"));
+});

@@ -103,7 +103,7 @@ function defaultStatus(status: GameServerStatus, spec: GameServerSpec, gates: Fe
   });
 }
 
-function defaultStrategy(strategy: FleetStrategy): FleetStrategy {
+export function defaultStrategy(strategy: FleetStrategy): FleetStrategy {
   const type = strategy.type || "RollingUpdate";
   const rolling = strategy.rollingUpdate ?? {};
   return filled(strategy, {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { defaultStrategy } from "#api/agones/defaults.ts";
+import type { Fleet, FleetStrategy } from "#api/agones/fleet/fleet.ts";
 import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
@@ -144,7 +145,7 @@ async function run(
       launch,
       replicas: options.replicas ?? before?.spec.replicas ?? 1,
       minReadySeconds: options.minReadySeconds ?? before?.spec.minReadySeconds,
-      strategy: options.strategy ?? (before?.spec.strategy?.type === "Recreate" ? "Recreate" : undefined),
+      strategy: strategyFor(options, before?.spec.strategy),
     });
     const resources = new Resources(transport);
     const changed = rebuiltFiles(previous, mapping);
@@ -340,6 +341,12 @@ async function existingFleet(
   return fleet;
 }
 
+/** An update gets no defaults for part of a strategy, so this states all of it. */
+function strategyFor({ strategy }: RunOptions, stored: FleetStrategy | undefined): FleetStrategy | undefined {
+  const type = strategy ?? (stored?.type === "Recreate" ? "Recreate" : undefined);
+  return type && defaultStrategy({ type, ...(stored?.rollingUpdate && { rollingUpdate: stored.rollingUpdate }) });
+}
+
 function manifest(
   fleet: string,
   image: string,
@@ -352,7 +359,7 @@ function manifest(
     reuse,
     launch,
     ...options
-  }: Partial<RunOptions> & { launch?: Launch },
+  }: Partial<Omit<RunOptions, "strategy">> & { strategy?: FleetStrategy; launch?: Launch },
 ) {
   const counters = countersFor(options);
   const container = { name: "game-server", image, ...(env && { env }) };
@@ -363,7 +370,7 @@ function manifest(
     spec: {
       replicas,
       minReadySeconds,
-      ...(strategy && { strategy: { type: strategy } }),
+      ...(strategy && { strategy }),
       template: {
         spec: {
           ports: [{ name: "default", portPolicy: "Dynamic", containerPort: CONTAINER_PORT, protocol }],
