@@ -1,6 +1,8 @@
 /** What is wrong with a cluster. `status` prints it, `why` picks out one fleet, and the dashboard renders it. */
 import { isFailedMatch } from "#api/endings/end-reason.ts";
+import { objectKey } from "#api/meta/object.ts";
 import { isCheckName } from "#api/stadion/check.ts";
+import { undoObstacle } from "#operations/undo-problems.ts";
 import type { AllocationStatus, Cause } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { type AllocationSnapshot, decideAllocationStatus } from "./allocations/decide-allocation-status.ts";
@@ -11,6 +13,7 @@ import type { Checks } from "./checks.ts";
 import { FIXED_PORT } from "./host/fixed-port.ts";
 import { type Evidence, findProblems } from "./problems/find-problems.ts";
 import { fleetKeyOf, type Problem, type Unchecked } from "./problems/problem.ts";
+import type { Source } from "./source.ts";
 
 export interface Diagnosis {
   readonly snapshot: AllocationSnapshot;
@@ -22,7 +25,9 @@ export interface Diagnosis {
   readonly urgencyOf: (fleetKey: string) => number;
 }
 
-export interface DiagnoseOptions extends Pick<Evidence, "commandPrefix" | "now"> {
+export interface DiagnoseOptions
+  extends Pick<Evidence, "commandPrefix" | "now">,
+    Pick<AllocationSnapshot, "refusedUndos"> {
   readonly isLocal: boolean;
   /** Chooses or changes the requests that count. */
   readonly requests?: (all: readonly Requests[] | undefined) => readonly Requests[] | undefined;
@@ -31,10 +36,10 @@ export interface DiagnoseOptions extends Pick<Evidence, "commandPrefix" | "now">
 }
 
 export function diagnose(objects: ListedObjects, checks: Checks, options: DiagnoseOptions): Diagnosis {
-  const { isLocal, commandPrefix, now, requests = (all) => all } = options;
+  const { isLocal, commandPrefix, now, refusedUndos, requests = (all) => all } = options;
   const { lostTrust, storeFailure, hostProblems = [], fixedPorts } = checks;
   const whole = snapshotOf(objects, isLocal, now);
-  const snapshot = { ...whole, lostTrust, requests: requests(whole.requests) };
+  const snapshot = { ...whole, lostTrust, refusedUndos, requests: requests(whole.requests) };
   const status = withStoreFailure(decideAllocationStatus(snapshot), storeFailure);
   const allocations = { ...status, causes: status.causes.map((cause) => withFixedPort(cause, fixedPorts)) };
   const causes = new Map(allocations.fleets.map(({ namespace, name, cause }) => [`${namespace}/${name}`, cause]));
@@ -58,6 +63,22 @@ export function diagnose(objects: ListedObjects, checks: Checks, options: Diagno
   for (const [key, cause] of causes) if (cause) raise(key, 3);
   const unchecked = [...objects.unchecked, ...checks.unchecked];
   return { snapshot, allocations, problems, unchecked, urgencyOf: (key) => urgency.get(key) ?? 0 };
+}
+
+/** As `diagnose`, but suggests no undo that would be refused. Only a fleet with that suggestion costs requests. */
+export async function diagnoseCheckingUndos(
+  source: Source,
+  objects: ListedObjects,
+  checks: Checks,
+  options: Pick<DiagnoseOptions, "now" | "requests">,
+): Promise<Diagnosis> {
+  const found = diagnose(objects, checks, { ...source, ...options });
+  const undos = found.allocations.causes.filter(({ command }) => command?.startsWith("rollout undo "));
+  const suggested = new Set(undos.flatMap(({ fleets }) => fleets));
+  const refusedUndos = new Set<string>();
+  for (const fleet of objects.fleets)
+    if (suggested.has(objectKey(fleet)) && (await undoObstacle(source, fleet))) refusedUndos.add(objectKey(fleet));
+  return refusedUndos.size > 0 ? diagnose(objects, checks, { ...source, ...options, refusedUndos }) : found;
 }
 
 function withFixedPort(cause: Cause, fixedPorts: Checks["fixedPorts"]): Cause {

@@ -20,6 +20,7 @@ export const LOG_TIMEOUT_MS = 5000;
 interface Caller {
   /** Set unless the cluster is a local one. */
   readonly kubernetes: object | undefined;
+  readonly dataDir: string;
   readonly commandPrefix: string;
   readonly agent: AgentPort;
   readonly signal: AbortSignal;
@@ -34,6 +35,7 @@ export interface Source {
   readonly agent: AgentPort | undefined;
   /** Only the local cluster keeps the logs of ended servers. */
   readonly isLocal: boolean;
+  readonly dataDir: string;
   /** How a suggested command starts. */
   readonly commandPrefix: string;
   /** Reports evidence that could not be read, once. */
@@ -73,6 +75,7 @@ export function sourceOf(session: Caller, { client, transport }: Pick<Source, "c
     signal: session.signal,
     agent: isLocal ? session.agent : undefined,
     isLocal,
+    dataDir: session.dataDir,
     commandPrefix: session.commandPrefix,
     warn,
     keptLogs: () => {

@@ -76,7 +76,11 @@ export function addRollout(program: Command, session: Session): void {
       });
 
   define<StatusOptions>("status", "wait until the rollout is complete", (client, fleet, options) =>
-    followRollout({ ...session, commandPrefix: session.commandPrefix, client, clock: systemClock }, fleet, options),
+    followRollout(
+      { ...session, ...undoContext(session, client), commandPrefix: session.commandPrefix, clock: systemClock },
+      fleet,
+      options,
+    ),
   )
     .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; 0 for no limit", durationMs)
     .option("-w, --watch", "keep waiting, which is the default")

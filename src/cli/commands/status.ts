@@ -7,7 +7,7 @@ import { timeText } from "#api/meta/time.ts";
 import { isDown } from "#diagnosis/allocations/decide-request-cause.ts";
 import { listObjects } from "#diagnosis/allocations/snapshot.ts";
 import { runChecks } from "#diagnosis/checks.ts";
-import { diagnose } from "#diagnosis/diagnose.ts";
+import { diagnoseCheckingUndos } from "#diagnosis/diagnose.ts";
 import { decideNodeNotices } from "#diagnosis/problems/decide-node-notices.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { NOT_INSTALLED, sourceOf } from "#diagnosis/source.ts";
@@ -107,7 +107,8 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   ]);
   const { nodes, fleets, servers } = objects;
   const checks = await runChecks(source, objects);
-  const { snapshot, allocations, problems, unchecked } = diagnose(objects, checks, { ...source, now: clock.now() });
+  const diagnosis = await diagnoseCheckingUndos(source, objects, checks, { now: clock.now() });
+  const { snapshot, allocations, problems, unchecked } = diagnosis;
   const missing = [FLEETS, GAMESERVERS]
     .filter(({ plural }) => unchecked.some(({ what, why }) => what === plural && why === NOT_INSTALLED))
     .map(({ plural, group }) => `${plural}.${group}`);

@@ -7,10 +7,9 @@ import { explainServer } from "#diagnosis/explain/explain.ts";
 import { explainFleet } from "#diagnosis/explain/explain-fleet.ts";
 import { explainMatch } from "#diagnosis/explain/explain-match.ts";
 import { withRevisions } from "#diagnosis/explain/revision-remedy.ts";
-import { type Source, sourceOf, whatIsKept } from "#diagnosis/source.ts";
+import { sourceOf, whatIsKept } from "#diagnosis/source.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
-import type { UndoContext } from "#operations/undo-problems.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
 import { lastMatchOutput } from "../match/match-log.ts";
 import { findNamedMatch, type MatchOptions, withMatchOptions } from "../match/match-options.ts";
@@ -66,18 +65,12 @@ async function reportStoreFailure(session: Session, output: OutputFormat): Promi
   else session.terminal.err(describeStoreFailure(failure));
 }
 
-const contextOf = ({ dataDir }: Session, { client, isLocal }: Source): UndoContext => ({ client, isLocal, dataDir });
-
 async function whyMatch(session: Session, options: WhyOptions): Promise<void> {
   await using connection = session.connect();
   const source = sourceOf(session, connection);
   const match = await findNamedMatch(source, options);
   const log = await lastMatchOutput(session, connection, match);
-  await print(
-    session,
-    await withRevisions(contextOf(session, source), await explainMatch(source, match, log)),
-    options.output,
-  );
+  await print(session, await withRevisions(source, await explainMatch(source, match, log)), options.output);
 }
 
 async function print(
@@ -109,7 +102,7 @@ async function whyNamed(session: Session, word: string, { namespace, output }: W
       "Refused",
       `found no game server, fleet or record ${word} in namespace ${namespace}.\n${whatIsKept(source)}`,
     );
-  await print(session, await withRevisions(contextOf(session, source), found), output);
+  await print(session, await withRevisions(source, found), output);
 }
 
 /** Running servers come first, then the most recently ended. */
@@ -128,9 +121,7 @@ async function whySelected(session: Session, selector: string, { namespace, outp
     );
   const shown = [...running.slice(0, MAX_SHOWN), ...ended.slice(0, MAX_SHOWN)];
   const explained = await Promise.all(shown.map(({ name, uid }) => explainServer(source, namespace, name, uid)));
-  const items = await Promise.all(
-    explained.flatMap((each) => (each ? withRevisions(contextOf(session, source), each) : [])),
-  );
+  const items = await Promise.all(explained.flatMap((each) => (each ? withRevisions(source, each) : [])));
   if (total > 1) {
     const limit = total > shown.length ? ` Showing at most ${MAX_SHOWN} of each.` : "";
     session.terminal.err(`Found ${running.length} running and ${ended.length} ended servers.${limit}`);

@@ -12,6 +12,7 @@ import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
 import { PlayerWaitReport } from "#operations/player-waits.ts";
+import { type UndoContext, undoObstacle } from "#operations/undo-problems.ts";
 import {
   canUndo,
   describeFailedStops,
@@ -43,7 +44,7 @@ export interface StatusOptions {
 /** Prints each new state. Structured output is printed once, at the end, whether the rollout succeeded or not. */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function followRollout(
-  context: OutageOptions & { readonly client: Reader; readonly commandPrefix?: string },
+  context: OutageOptions & UndoContext & { readonly commandPrefix?: string },
   first: Fleet,
   options: StatusOptions,
 ): Promise<undefined> {
@@ -68,9 +69,12 @@ export async function followRollout(
       say(line);
       printed = gist;
     }
-    for (const [key, warning] of isPending ? [] : warningsOf(fleet, commandPrefix)) {
-      if (!warned.has(key)) terminal.err(`Warning: ${warning}`);
+    for (const [key, warning, undo] of isPending ? [] : warningsOf(fleet, commandPrefix)) {
+      if (warned.has(key)) continue;
       warned.add(key);
+      const obstacle = undo && (await undoObstacle(context, fleet));
+      const advice = obstacle ? ` An undo cannot help, because ${obstacle}. Release a fix.` : (undo ?? "");
+      terminal.err(`Warning: ${warning}${advice}`);
     }
     if (end || now >= listAt) {
       listAt = now + PLAYERS_POLL_MS;
@@ -113,14 +117,17 @@ async function serversIfWaiting(client: Reader, { metadata, status }: Fleet): Pr
 /** The message of a blocked rollout quotes the game, whose times and IDs differ at each retry. */
 const withoutNumbers = (message: string): string => message.replace(/[\w-]+/g, (word) => (/\d/.test(word) ? "" : word));
 
-/** Each warning has a key that stays the same while its counts change. */
-function* warningsOf(fleet: Fleet, commandPrefix: string): Generator<readonly [key: string, warning: string]> {
-  for (const { revision, ...matches } of failingRevisions(fleet))
-    yield [
-      `matches ${revision}`,
-      `revision ${revision} ${describeMatches(matches)}, and still takes new ones.${adviceOn(fleet, revision)}`,
-    ];
+/** `key` stays the same while the counts change. `undo` is advice that holds only if the default undo can work. */
+type Warning = readonly [key: string, warning: string, undo?: string];
+
+function* warningsOf(fleet: Fleet, commandPrefix: string): Generator<Warning> {
   const rollout = fleet.status?.rollout;
+  for (const { revision, ...matches } of failingRevisions(fleet)) {
+    const warning = `revision ${revision} ${describeMatches(matches)}, and still takes new ones.`;
+    yield revision === rollout?.revision
+      ? [`matches ${revision}`, warning, " Undo it, or release a fix."]
+      : [`matches ${revision}`, `${warning}${adviceOnEarlier(fleet)}`];
+  }
   const isUntried = rollout?.updatedReplicas === 0 && rollout.revision !== rollout.stableRevision;
   if (isUntried && rollout.phase === "Complete" && fleet.status?.replicas)
     yield [
@@ -131,16 +138,16 @@ function* warningsOf(fleet: Fleet, commandPrefix: string): Generator<readonly [k
   if (rollout?.phase === "Blocked" && fleet.spec.strategy?.type === "Recreate" && canUndo(fleet, rollout.gameServerSet))
     yield [
       `blocked ${rollout.revision}`,
-      `with Recreate, no other revision takes over. To roll back, run: ${commandPrefix} rollout undo ${fleet.metadata.name}${namespaceFlag(fleet.metadata.namespace ?? "")}`,
+      "with Recreate, no other revision takes over.",
+      ` To roll back, run: ${commandPrefix} rollout undo ${fleet.metadata.name}${namespaceFlag(fleet.metadata.namespace ?? "")}`,
     ];
   const stops = describeFailedStops(rollout);
   if (stops) yield [`stops ${rollout?.revision}`, `${stops}. If a script calls Shutdown, it may be hiding crashes.`];
 }
 
-/** What to do about a failing revision, unless a rolling update is already replacing it. */
-function adviceOn({ status }: Fleet, revision: number): string {
+/** What to do about an earlier revision that fails, unless a rolling update is already replacing it. */
+function adviceOnEarlier({ status }: Fleet): string {
   const rollout = status?.rollout ?? {};
-  if (revision === rollout.revision) return " Undo it, or release a fix.";
   if (rollout.phase === "Blocked" || rollout.phase === "Aborted") return " Undo to an earlier one, or release a fix.";
   return isInCanary(rollout) ? " To replace it without the canary, use rollout promote --full." : "";
 }

@@ -6,7 +6,7 @@ import { CANNOT_SAVE } from "#api/meta/store-failure.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
 import { listObjects } from "#diagnosis/allocations/snapshot.ts";
 import { runChecks } from "#diagnosis/checks.ts";
-import { diagnose } from "#diagnosis/diagnose.ts";
+import { diagnoseCheckingUndos } from "#diagnosis/diagnose.ts";
 import { sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { reasonLines } from "#operations/allocation-failure.ts";
@@ -73,13 +73,12 @@ async function localCause(
     lastAt: now,
   };
   const source = sourceOf(session, connection);
-  const { causes } = diagnose(objects, await runChecks(source, objects), {
-    ...source,
+  const { allocations } = await diagnoseCheckingUndos(source, objects, await runChecks(source, objects), {
     now,
     // Other requests are evidence, but their causes must not come first.
     requests: (others = []) => [request, ...others.map((each) => ({ ...each, count: 0, latest: 0 }))],
-  }).allocations;
-  const cause = causes.find(({ requests }) => requests > 0);
+  });
+  const cause = allocations.causes.find(({ requests }) => requests > 0);
   // The error already says that.
   if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));

@@ -54,6 +54,8 @@ export interface AllocationSnapshot extends Hosts {
   readonly expiring: readonly ExpiringCredential[];
   /** Without it, the certificates are taken to be in place. */
   readonly lostTrust?: LostTrust | undefined;
+  /** The `namespace/name` of fleets whose undo is known to be refused. */
+  readonly refusedUndos?: ReadonlySet<string> | undefined;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -210,6 +212,7 @@ export function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
       evicting: ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.evicting),
       inUse: living.filter((server) => !isDeletable(server)).length,
       nodeVerdict: decideBadNodes({ endings, servers: living, nodes, now }),
+      isUndoRefused: snapshot.refusedUndos?.has(key),
     };
   });
 }

@@ -30,6 +30,7 @@ export interface FleetFacts {
   /** Allocated and Reserved servers. */
   readonly inUse: number;
   readonly nodeVerdict: NodeVerdict;
+  readonly isUndoRefused?: boolean | undefined;
 }
 
 export interface Hosts {
@@ -159,7 +160,8 @@ function startsOnBadNode({ fleet, inUse, nodeVerdict }: FleetFacts): Finding | u
 }
 
 /** A broken build is no cause while a working one starts servers, or while matches fill the fleet. */
-function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
+function failedStarts(facts: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
+  const { fleet, sets, inUse, nodeVerdict, isUndoRefused } = facts;
   const { rollout } = fleet.status ?? {};
   const diagnosis = diagnoseFleet(fleet, sets);
   if (!diagnosis || diagnosis.hasWorkingSet || inUse >= (fleet.spec.replicas ?? 0)) return undefined;
@@ -193,7 +195,7 @@ function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, 
   // The set's problem outlasts a drain until its next start. If that fails too, the node was not the only cause.
   if (node && (node.ongoing || failures[0]?.nodeName === node.name)) return badNodeFinding(node);
   const isCurrent = set.metadata.name === rollout?.gameServerSet;
-  const isUndoable = canUndo(fleet, set.metadata.name);
+  const isUndoable = !isUndoRefused && canUndo(fleet, set.metadata.name);
   const revision = isCurrent ? rollout?.revision : rollout?.stableRevision;
   const fails = problem.reason === "FailsAfterReady" ? "fail just after they become Ready" : "do not become Ready";
   return {

@@ -216,7 +216,9 @@ function describe(
     const names = new Set(suspects.flatMap(({ parameters = [] }) => parameters));
     return found(cause, `${parameterAdvice([...names])}. To see its output`);
   }
-  return facts && 2 * main.filter((each) => undoMayHelp(facts.fleet, each)).length >= main.length
+  return facts &&
+    !facts.isUndoRefused &&
+    2 * main.filter((each) => undoMayHelp(facts.fleet, each)).length >= main.length
     ? found(
         cause,
         `${check}If the release of revision ${facts.fleet.status?.rollout?.revision} caused this, undo it`,

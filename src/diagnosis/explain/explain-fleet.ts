@@ -17,7 +17,7 @@ import { systemClock } from "#runtime/clock.ts";
 import { factsOf } from "../allocations/decide-allocation-status.ts";
 import { type ListedObjects, listObjects } from "../allocations/snapshot.ts";
 import { runChecks } from "../checks.ts";
-import { diagnose } from "../diagnose.ts";
+import { diagnoseCheckingUndos } from "../diagnose.ts";
 import { portAdvice } from "../host/game-ports.ts";
 import { fleetKeyOf, type Problem, type Unchecked } from "../problems/problem.ts";
 import { optional, type Source } from "../source.ts";
@@ -67,7 +67,8 @@ export async function explainFleet(
   const objects = { ...listed, fleets: fleet ? [fleet, ...others] : others };
   const [key, now] = [`${namespace}/${name}`, systemClock.now()];
   const checks = await runChecks(source, objects);
-  const { snapshot, allocations, problems: all, unchecked } = diagnose(objects, checks, { ...source, now });
+  const diagnosis = await diagnoseCheckingUndos(source, objects, checks, { now });
+  const { snapshot, allocations, problems: all, unchecked } = diagnosis;
   const problems = all.filter((problem) => fleetKeyOf(problem) === key);
   const [first] = failures;
   // A game that hangs leaves no output in its record.

@@ -1,8 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
-import { FLEETS } from "#api/agones/resources.ts";
+import { describe, expect, test } from "vitest";
+import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
+import { controllerReference } from "#api/meta/object.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
 
@@ -11,6 +13,7 @@ async function setUp() {
   const script = join(dataDir, "game.sh");
   let revision = 0;
   return {
+    run,
     client,
     why: async (name: string) => (await run(`why ${name}`)).out,
     async release(build: string, ...flags: string[]) {
@@ -51,4 +54,62 @@ test.each([
   await reportRollout(client, { revision: 2, gameServerSet: "new", stableRevision: 1 });
   await record("new", { gameServerSetName: "new" });
   for (const name of ["new", "arena"]) expect((await why(name)).includes("rollout undo")).toBe(isSuggested);
+});
+
+describe.each([
+  ["one", true],
+  ["two", false],
+])("after a release of build %s over build one, an undo is suggested: %s", (build, isSuggested) => {
+  async function released(rollout: RolloutStatus) {
+    const cluster = await setUp();
+    await cluster.release("one", "--strategy=Recreate");
+    await cluster.release(build, "--env=MODE=duel");
+    await cluster.run("scale fleet arena --replicas 1");
+    const fleet = await reportRollout(cluster.client, {
+      revision: 2,
+      gameServerSet: "new",
+      stableRevision: 1,
+      ...rollout,
+    });
+    const expectAdvice = async (command: string, subject: string, undo: string) => {
+      const { out, err } = await cluster.run(command);
+      expect(out + err).toContain(subject);
+      expect((out + err).includes(undo), out + err).toBe(isSuggested);
+    };
+    return { ...cluster, fleet, expectAdvice };
+  }
+
+  test("for servers that do not start", async () => {
+    const { run, client, fleet, expectAdvice } = await released({ phase: "Blocked" });
+    const set = await client.create(GAMESERVERSETS, {
+      apiVersion: "agones.dev/v1",
+      kind: "GameServerSet",
+      metadata: {
+        namespace: "default",
+        name: "new",
+        labels: { "agones.dev/fleet": "arena" },
+        ownerReferences: [controllerReference(fleet)],
+      },
+      spec: { replicas: 1, template: fleet.spec.template },
+    });
+    const startProblems = [{ reason: "StartsFail" as const, detail: "no map" }];
+    await client.updateStatus(GAMESERVERSETS, { ...set, status: { startProblems } });
+    await expectAdvice("status -o json", "BrokenBuild", "rollout undo");
+    await expectAdvice("why arena -o json", "BrokenBuild", "rollout undo");
+    await expectAdvice("rollout status arena --watch=false", "no other revision", "rollout undo");
+    expect((await run("rollout undo arena")).code).toBe(isSuggested ? 0 : 1);
+  });
+
+  test("for matches that fail", async () => {
+    const matches = { completed: 0, failed: 6, failing: true };
+    const { record, expectAdvice } = await released({ phase: "Complete", matches });
+    const ending = {
+      gameServerSetName: "new",
+      endedAt: new Date().toISOString(),
+      recentMatches: { total: 6, failed: 6 },
+    };
+    for (const name of "abcdef") await record(name, ending);
+    await expectAdvice("status -o json", "MatchesFail", "rollout undo");
+    await expectAdvice("rollout status arena", "failed in", "Undo it");
+  });
 });
