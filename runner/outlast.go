@@ -66,7 +66,7 @@ func (r *round) outlastLaunchers(limit time.Duration) {
 	}
 }
 
-// startsOver is true if the script has replaced itself with itself, or a process has the command line of a game again.
+// startsOver is true if the script has replaced itself with itself, or has started a game again.
 func (r *round) startsOver(script *process) bool {
 	now := readStat(script.pid)
 	if now == nil {
@@ -75,8 +75,7 @@ func (r *round) startsOver(script *process) bool {
 	if now.readName(); now.stackAddress != 0 && now.stackAddress != script.stackAddress && now.command() == script.command() {
 		return true
 	}
-	// A subshell has the command line of its script.
-	return slices.ContainsFunc(append(now.offspring(), now), func(p *process) bool { return !p.isShell() && r.seen.hasCommandOf(p) })
+	return slices.ContainsFunc(append(now.offspring(), now), func(p *process) bool { return slices.ContainsFunc(r.seen.games, p.runsAgain) })
 }
 
 // isAsleep is true for a loop that has run its steps, and is about to start the game again.

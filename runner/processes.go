@@ -197,6 +197,25 @@ func (p *process) readName() {
 	p.name, p.args = path.Base(words[0]), words[1:]
 }
 
+// runsAgain is true if the process runs the same program, perhaps with other arguments, such as the next map.
+// An interpreter counts only with the same script, so their first arguments that are files must agree.
+func (p *process) runsAgain(earlier *process) bool {
+	firstFile := func(args []string) string {
+		for _, each := range args {
+			file := each
+			if !path.IsAbs(file) {
+				file = p.file("cwd") + "/" + file
+			}
+			if found, err := os.Stat(file); err == nil && found.Mode().IsRegular() {
+				return each
+			}
+		}
+		return ""
+	}
+	// A subshell has the command line of its script.
+	return p.name == earlier.name && !p.isShell() && firstFile(p.args) == firstFile(earlier.args)
+}
+
 func (p *process) readCommand() {
 	p.readName()
 	_ = p.withAccess(func() (err error) {

@@ -78,6 +78,12 @@ const STEPS: readonly Row[] = [
   { name: "a restart loop with a long pause", script: "while true; do ./game; sleep 600; done" },
   { name: "a script that restarts itself", script: './game\nexec "$0"' },
   { name: "a restart loop with for", script: "for try in 1 2 3; do ./game; done" },
+  { name: "a restart loop with other arguments", script: "for ms in 301 302 303; do ./game --save-ms=$ms; done" },
+  {
+    name: "an upload in the game's interpreter",
+    script: `echo 'setTimeout(console.log, 1500, "uploaded")' >upload.cjs\n./game\n"$NODE" upload.cjs >>events`,
+    events: ["SIGTERM", "saved", "uploaded"],
+  },
   {
     name: "npm start",
     script: `echo '{"scripts":{"start":"./game; echo ended"}}' >package.json\nexec npm --no-update-notifier --cache ./cache start`,

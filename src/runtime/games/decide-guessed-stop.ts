@@ -42,7 +42,7 @@ const MAX_PAUSE_MS = 10_000;
 
 /** The games, at a time when they ran. Other processes are named by `entryOf`. */
 export interface SeenGame {
-  readonly games: readonly { readonly pid: number; readonly startTime: string; readonly command: string }[];
+  readonly games: readonly Pick<Member, "pid" | "startTime" | "name" | "args">[];
   readonly launchers: readonly string[];
   readonly loggers: readonly string[];
   /** In the unit of a start time. */
@@ -51,7 +51,7 @@ export interface SeenGame {
 
 export function describeGames(games: readonly Member[], all: readonly Member[], aliveAt: number): SeenGame {
   return {
-    games: games.map((each) => ({ pid: each.pid, startTime: each.startTime, command: commandOf(each) })),
+    games: games.map(({ pid, startTime, name, args }) => ({ pid, startTime, name, args })),
     launchers: games.flatMap((each) => ancestorsOf(each, all)).map(entryOf),
     loggers: games.flatMap((each) => loggersOf(each, all)).map(entryOf),
     aliveAt,
@@ -88,7 +88,7 @@ export function decideRound(snapshot: Snapshot, signal: NodeJS.Signals, isFirst:
 /** The scripts to leave alone if the game has exited before the stop, so that an upload is not taken for it. */
 export function decideLateScripts({ all, evidence, signal }: Round, seen: SeenGame): Member[] {
   const launchers = among(all, seen.launchers).filter((each) => !isRelay(each));
-  const isLoading = all.some((each) => seen.games.some(({ command }) => command === commandOf(each)));
+  const isLoading = all.some((each) => seen.games.some((game) => commandOf(game) === commandOf(each)));
   const needsNoSignal = (each: Member): boolean =>
     each.ignores(signal) ||
     (isPassive(each, signal) ? canFinish(each) : all.some((child) => runsExitTrapEarly(each, child)));

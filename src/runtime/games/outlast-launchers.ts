@@ -7,12 +7,11 @@ import {
   idlesForever,
   isIdle,
   isInBackground,
-  isShell,
   type Member,
   mayPrompt,
   runsOnce,
 } from "./decide-roles.ts";
-import { childrenOf, descendantsOf, isGone, programOf, readMember } from "./process-tree.ts";
+import { childrenOf, descendantsOf, isGone, programOf, readMember, runsAgain } from "./process-tree.ts";
 import { pollUntil, REACTION_MS } from "./stop-request.ts";
 import type { Stopper } from "./stopper.ts";
 
@@ -72,14 +71,11 @@ export async function outlastLaunchers(launchers: Launchers, all: readonly Membe
   }
 }
 
-/** Whether the script has replaced itself with itself, or a process has the command line of a game again. */
+/** Whether the script has replaced itself with itself, or has started a game again. */
 function startsOver(script: Member, { games }: SeenGame): boolean {
   const isReplaced = (readStat(script.pid)?.stackAddress || script.stackAddress) !== script.stackAddress;
   if (isReplaced && commandOf(programOf(script.pid)) === commandOf(script)) return true;
-  // A subshell has the command line of its script.
-  return [script.pid, ...descendantsOf(script.pid)]
-    .map(programOf)
-    .some((each) => !isShell(each) && games.some(({ command }) => command === commandOf(each)));
+  return [script.pid, ...descendantsOf(script.pid)].some((pid) => games.some((game) => runsAgain(pid, game)));
 }
 
 /** A loop that sleeps has run its steps, and is about to start the game again. */

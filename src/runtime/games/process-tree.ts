@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { constants } from "node:os";
-import { basename } from "node:path";
+import { basename, isAbsolute } from "node:path";
 import { listeningSockets } from "../listening-ports.ts";
 import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
 import { isRunning } from "../processes.ts";
@@ -86,6 +86,18 @@ export const descendantsOf = (pid: number): number[] =>
   childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
 
 export const programOf = (pid: number): Program => describeCommand(commandLineOf(pid), []);
+
+/**
+ * Whether a process runs a program again, perhaps with other arguments, such as the next map.
+ * An interpreter counts only with the same script, so their first arguments that are files must agree.
+ */
+export function runsAgain(pid: number, earlier: Program): boolean {
+  const program = programOf(pid);
+  const firstFile = ({ args }: Program): string | undefined =>
+    args.find((each) => attempt(() => statSync(isAbsolute(each) ? each : `/proc/${pid}/cwd/${each}`).isFile()));
+  // A subshell has the command line of its script.
+  return program.name === earlier.name && !isShell(program) && firstFile(program) === firstFile(earlier);
+}
 
 export function readMember(pid: number): Member | undefined {
   const stat = readStat(pid);

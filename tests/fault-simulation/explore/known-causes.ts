@@ -151,21 +151,6 @@ export function mayLackMatch({ match, since }: EntryOf<"called">, { ofMatch, fac
     .some(({ fault, at, until = at }) => ["stalls", "relists"].includes(fault) && at <= taken.at && since < until);
 }
 
-/** Whether one of these faults held back an allocator's watch from before the match ended on the call's server until the call. */
-export function mayLackEnd(
-  { match, server, since }: EntryOf<"called">,
-  faults: readonly string[],
-  { ofServer, facts }: Evidence,
-): boolean {
-  const states = select(ofServer, "became");
-  const taken = states.findLastIndex((each) => each.match === match);
-  const end = states[taken + 1];
-  if (taken < 0 || !end) return false;
-  return facts
-    .faults(["allocator"], { server }, since, since)
-    .some(({ fault, at }) => faults.includes(fault) && at <= end.at);
-}
-
 export const isCutOff = ({ since, at }: EntryOf<"called">, region: string | undefined, facts: Facts): boolean =>
   facts.isImpaired(["network"], { region }, since, at);
 

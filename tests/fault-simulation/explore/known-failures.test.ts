@@ -357,39 +357,6 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ hasFinished: false }, { message: "http://eu.invalid: no response" }],
   },
-  "getMatch returns the lost server just after its replacement": {
-    history: ({ since = 21.5 }) => [
-      [playing("eu-a"), report("eu-1", "eu-b", 21), joined("eu-b", 21.2)],
-      called("get", since, since + 0.1, { server: "eu-a", result: "Running" }),
-    ],
-    misses: [{ since: 30 }],
-  },
-  "getMatch reports the end of an earlier server if a cache lacks the new one, whose label a backfill has taken": {
-    history: ({ stalledAt = 9, hasId = true, backfilledAt = 12, server = "eu-a" }) => [
-      [taken("eu-a", 1), became("eu-a", "Unhealthy", 5), taken("eu-b", 10), joined("eu-b", 11)],
-      fault("relists", "eu", ["allocator"], stalledAt, 20),
-      { type: "requested", match: "other", kind: "backfill", hasId, at: 11.5 },
-      stored("eu-b", "allocator", "Allocated", backfilledAt, { request: "other" }),
-      called("get", 15, 15.1, { server, result: "Ended" }),
-    ],
-    misses: [{ stalledAt: 11 }, { hasId: false }, { backfilledAt: 16 }, { server: "eu-b" }],
-  },
-  "getMatch returns a server that failed to load, just after the allocation has tried another": {
-    history: ({ stalledAt = 5, result = "Loading" }) => [
-      [taken("eu-a", 1), became("eu-a", "Unhealthy", 6), taken("eu-b", 6.5), joined("eu-b", 8)],
-      fault("stalls", "eu", ["allocator"], stalledAt, 10),
-      called("get", 9, 9.1, { server: "eu-a", result }),
-    ],
-    misses: [{ stalledAt: 7 }, { result: "Running" }],
-  },
-  "getMatch returns a crashed server after its ID was allocated again, if a cache is stale": {
-    history: ({ stalledAt = 5, since = 9, name = "relists", end = "Unhealthy" }) => [
-      [taken("eu-a", 1), became("eu-a", end, 6), taken("eu-b", 6.5), joined("eu-b", 8)],
-      fault(name, "eu", ["allocator"], stalledAt, 10),
-      called("get", since, since + 0.1, { server: "eu-a", result: "Running" }),
-    ],
-    misses: [{ stalledAt: 7 }, { since: 30 }, { name: "slow-api" }, { end: "Shutdown" }],
-  },
   "a join by ID holds seats on both servers if a repeat takes a second one while the match's region is slow": {
     history: ({ by = "id", region = "us", call = "repeat" }) => [
       [playing("us-a"), fault("slow-api", region, PROGRAMS, 19, 30), repeat(call)],

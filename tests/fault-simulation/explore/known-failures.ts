@@ -16,7 +16,6 @@ import {
   isCutOff,
   isUnchecked,
   LONGEST_ELECTION_MS,
-  mayLackEnd,
   mayLackMatch,
   ofCall,
   outagesBeforeElection,
@@ -331,58 +330,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     features: ["keys", "claims", "dead-region"],
     isById: true,
     shows: ofCall(endedDuringLookup),
-  },
-  {
-    name: "getMatch returns the lost server just after its replacement",
-    rules: [SPLIT],
-    features: ["keys", "replaces"],
-    isById: true,
-    shows: ofCall(
-      ({ call, server = "", since }, _, { ofMatch, facts }) =>
-        call === "get" &&
-        select(ofMatch, "called").some(
-          ({ replaces, at }) =>
-            replaces?.includes(server) &&
-            (at > since - 1000 || facts.isImpaired(["allocator"], { server }, since, since)),
-        ),
-    ),
-  },
-  {
-    name: "getMatch reports the end of an earlier server if a cache lacks the new one, whose label a backfill has taken",
-    rules: ["a running match is not reported as over"],
-    features: ["keys", "backfill"],
-    isById: true,
-    shows: ofCall((entry, _, evidence) => {
-      const { call, match, server, result, since, at } = entry;
-      const { facts } = evidence;
-      const current = facts.playing(match, since, at)?.server;
-      const label = facts.versions(current, at).findLast(({ request }) => facts.request(request)?.hasId)?.request;
-      const isTaken = label !== match && facts.request(label)?.kind === "backfill";
-      return call === "get" && result === "Ended" && server !== current && isTaken && mayLackMatch(entry, evidence);
-    }),
-  },
-  {
-    name: "getMatch returns a server that failed to load, just after the allocation has tried another",
-    rules: [SPLIT],
-    features: ["keys", "load-seconds"],
-    isById: true,
-    shows: ofCall(
-      (entry, _, evidence) =>
-        entry.call === "get" && entry.result === "Loading" && mayLackEnd(entry, ["stalls"], evidence),
-    ),
-  },
-  {
-    name: "getMatch returns a crashed server after its ID was allocated again, if a cache is stale",
-    rules: [SPLIT],
-    features: ["keys", "crashes"],
-    isById: true,
-    shows: ofCall(
-      (entry, _, evidence) =>
-        entry.call === "get" &&
-        entry.result === "Running" &&
-        select(evidence.ofServer, "became").some(({ state, at }) => state === "Unhealthy" && at <= entry.since) &&
-        mayLackEnd(entry, ["stalls", "relists"], evidence),
-    ),
   },
   {
     name: "a join by ID holds seats on both servers if a repeat takes a second one while the match's region is slow",
