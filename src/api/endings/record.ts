@@ -43,6 +43,9 @@ const Ending = Type.Object({
   createdAt: Type.Optional(time("When it was created.")),
   matchStartedAt: Type.Optional(time("When it changed to Allocated, if it ended in a match.")),
   endedAt: time("When it ended."),
+  noticedAt: Type.Optional(
+    time("When the controller saw the end, if that was later. The record's age counts from then."),
+  ),
   stateSeconds: Type.Optional(
     Type.Object(
       {

@@ -67,6 +67,16 @@ test("a crash loop of 10,000 servers makes few requests and keeps the record of 
   expect(names()).toEqual([]);
 });
 
+test("a record is kept for its whole time, although its node's clock is far behind", async () => {
+  const { clock, end, names } = start();
+  const ago = (ms: number) => new Date(clock.now() - ms).toISOString();
+  end("match", { inMatch: true, endedAt: ago(2 * MAX_RECORD_AGE_MS), noticedAt: ago(0) });
+  await clock.advance(MAX_RECORD_AGE_MS - 60_000);
+  expect(names()).toEqual(["match"]);
+  await clock.advance(2 * 3_600_000);
+  expect(names()).toEqual([]);
+});
+
 test("a flood of failed matches evicts neither another fleet's record nor one with a rarer reason", async () => {
   const { clock, api, end, names } = start();
   end("rare", { inMatch: true, reason: "OutOfMemory" });

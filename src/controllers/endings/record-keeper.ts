@@ -189,5 +189,6 @@ const refOf = ({ metadata: { namespace = "", name = "" }, spec }: GameServerReco
   fleet: `${namespace}/${spec.fleetName ?? ""}`,
   inMatch: spec.inMatch,
   reason: spec.reason,
-  endedAt: Date.parse(spec.endedAt),
+  // `endedAt` can be from a node's clock.
+  endedAt: Date.parse(spec.noticedAt ?? spec.endedAt),
 });

@@ -98,6 +98,10 @@ spec:
                   type: string
                   format: date-time
                   description: When it ended.
+                noticedAt:
+                  type: string
+                  format: date-time
+                  description: When the controller saw the end, if that was later. The record's age counts from then.
                 stateSeconds:
                   type: object
                   properties:

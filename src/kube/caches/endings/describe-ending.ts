@@ -64,6 +64,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     createdAt: creationTimestamp ?? undefined,
     matchStartedAt: inMatch && started ? new Date(started).toISOString() : undefined,
     endedAt: new Date(endedAt).toISOString(),
+    ...(endedAt < now && { noticedAt: new Date(now).toISOString() }),
     stateSeconds: { ...snapshot.stateSeconds, ...((!before || endedAt < now) && matchSeconds) },
     labels: snapshot.runLabels ?? addedLabels(server, set),
   };
