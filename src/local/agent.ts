@@ -1,4 +1,5 @@
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 
 /** The node agent operations that commands use. `bin` supplies the socket client. */
 export interface AgentPort {
@@ -59,6 +60,7 @@ export interface AgentEndedPod {
   readonly serverUid?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
+  readonly wrapperVerdict?: WrapperVerdict;
   /** What a failed game wrote in its copied build. Without `folder`, none of it is kept. */
   readonly files?: { readonly folder?: string | undefined; readonly omitted: number };
 }

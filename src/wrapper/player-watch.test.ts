@@ -1,9 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { CLAIM_WINDOW_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
-import { emptySeconds, lastQueryProblem, silentSeconds } from "./player-log.ts";
+import { CLAIM_WINDOW_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION, WRAPPER_VERDICT_ANNOTATION } from "#rules/match/keys.ts";
+import { verdictIn } from "#rules/match/wrapper-verdict.ts";
+import { lastQueryProblem } from "./player-log.ts";
 import { BROKEN, SILENT, WatchedGame } from "./testing/watched-game.ts";
 
 const logOf = ({ log }: WatchedGame): string => log.map((line) => `half a linestadion wrap: ${line}\n`).join("");
+
+const verdictOf = ({ server }: WatchedGame) => verdictIn(server.object_meta.annotations);
 
 describe("an empty match", () => {
   const start = (maxEmptySeconds = 30) => new WatchedGame({ maxEmptySeconds }).allocate().follow();
@@ -15,7 +18,7 @@ describe("an empty match", () => {
   ])("with a limit of %i s ends after %i s", async (limit, seconds) => {
     const game = start(limit);
     await game.pass(100);
-    expect([game.endedAt, emptySeconds(logOf(game))]).toEqual([seconds, `${limit}`]);
+    expect([game.endedAt, verdictOf(game)]).toEqual([seconds, { limit: "Empty", seconds: limit }]);
   });
 
   test.each<[string, Partial<WatchedGame>]>([
@@ -72,7 +75,7 @@ describe("an empty match", () => {
     await game.pass(2);
     Object.assign(game, { answer: 1, sdk: "up", afterRead: () => {} });
     await game.pass(100);
-    expect([game.endedAt, game.watch.verdict]).toEqual([undefined, undefined]);
+    expect([game.endedAt, verdictOf(game)]).toEqual([undefined, undefined]);
   });
 });
 
@@ -87,6 +90,13 @@ test.each([
   expect([game.endedAt, game.writes, game.log]).toEqual([undefined, [], []]);
 });
 
+test("a normal match writes no verdict, even after an earlier run's", async () => {
+  const game = Object.assign(new WatchedGame({ maxEmptySeconds: 30, maxSilentSeconds: 30 }), { answer: 1 });
+  game.allocate({ [WRAPPER_VERDICT_ANNOTATION]: "Silent,30,1", "stadion.dev/run": "2" });
+  await game.follow().pass(600);
+  expect(game.writes).toEqual(["players=1"]);
+});
+
 describe("a silent game", () => {
   const start = (answer: WatchedGame["answer"] = SILENT) =>
     Object.assign(new WatchedGame({ maxSilentSeconds: 30 }), { answer }).follow();
@@ -96,10 +106,10 @@ describe("a silent game", () => {
     await game.pass(29);
     expect(game.watch.isHealthy).toBe(true);
     await game.pass(1);
-    expect([game.watch.isHealthy, silentSeconds(logOf(game))]).toEqual([false, "30"]);
+    expect([game.watch.isHealthy, verdictOf(game)]).toEqual([false, { limit: "Silent", seconds: 30 }]);
     game.answer = 0;
     await game.pass(5);
-    expect([game.watch.isHealthy, silentSeconds(logOf(game))]).toEqual([true, undefined]);
+    expect([game.watch.isHealthy, verdictOf(game)]).toEqual([true, undefined]);
   });
 
   test("gets its whole time again after a pause", async () => {

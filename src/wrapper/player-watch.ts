@@ -4,11 +4,19 @@
  * Both limits count rounds of one query each, and not time, so a pause of the machine brings neither closer.
  * Whatever is unknown starts the count again.
  */
+
 import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX } from "#api/agones/constants.ts";
-import { CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
+import {
+  CLAIM_WINDOW_ANNOTATION,
+  CLAIMED_ANNOTATION,
+  WRAPPER_PLAYERS_ANNOTATION,
+  WRAPPER_VERDICT_ANNOTATION,
+} from "#rules/match/keys.ts";
+import { verdictIn, verdictText } from "#rules/match/wrapper-verdict.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { PLAYERS_COUNTER, type WrapperOptions } from "./options.ts";
-import { ANSWERS_AGAIN_LINE, emptyLine, noAnswerLine, silentLine } from "./player-log.ts";
+import { noAnswerLine } from "./player-log.ts";
 import type { NoAnswer } from "./query-players.ts";
 import { isInMatch, type SdkReporter, type ServerView } from "./sdk-reporter.ts";
 
@@ -46,11 +54,11 @@ interface Emptiness {
 }
 
 export class PlayerWatch {
-  /** Why the match was ended, or the game is failing. */
-  verdict: string | undefined;
   readonly #options: PlayerWatchOptions;
   #empty: Emptiness | undefined;
   #silentSeconds: number | undefined;
+  /** Set from the limit until the next answer. */
+  #silence: WrapperVerdict | undefined;
   #roundsWithoutPings = 0;
   #health: NonNullable<ServerView["spec"]>["health"];
   #hadPlayer = false;
@@ -75,7 +83,7 @@ export class PlayerWatch {
 
   /** Resolves once it has ended the match. Rejects when the signal aborts. */
   async follow(): Promise<void> {
-    const { sdk, clock, signal } = this.#options;
+    const { maxEmptySeconds = 0, sdk, clock, signal } = this.#options;
     let sinceLastRound = stopwatch(clock);
     for (;;) {
       const start = clock.monotonic();
@@ -88,7 +96,9 @@ export class PlayerWatch {
       sinceLastRound = stopwatch(clock);
       this.#health = server?.spec?.health ?? this.#health;
       this.#countSilence(answer);
-      if (this.#countEmptiness(answer, server) && answerAge() <= MAX_ANSWER_AGE_MS && (await this.#endMatch())) return;
+      const isOver = this.#countEmptiness(answer, server);
+      if (server) await this.#declare(isOver ? { limit: "Empty", seconds: maxEmptySeconds } : this.#silence, server);
+      if (isOver && answerAge() <= MAX_ANSWER_AGE_MS && (await this.#endMatch())) return;
       await this.#markEmpty();
       await this.#publish(answer, server);
       await clock.sleep(Math.max(0, start + ROUND_MS - clock.monotonic()), signal);
@@ -111,14 +121,16 @@ export class PlayerWatch {
     this.#silentSeconds = isSilent ? (this.#silentSeconds ?? -ROUND_SECONDS) + ROUND_SECONDS : undefined;
     if (!isSilent || (this.#silentSeconds ?? 0) < maxSilentSeconds) {
       this.#roundsWithoutPings = 0;
-      if (typeof answer !== "number" || !this.verdict) return;
-      log(ANSWERS_AGAIN_LINE);
-      this.verdict = undefined;
+      if (typeof answer !== "number" || !this.#silence) return;
+      log("the game answers --players-command again, so its health pings resume");
+      this.#silence = undefined;
       return;
     }
-    if (!this.verdict) {
-      this.verdict = silentLine(maxSilentSeconds, answer.problem);
-      log(this.verdict);
+    if (!this.#silence) {
+      this.#silence = { limit: "Silent", seconds: maxSilentSeconds };
+      log(
+        `the game has not answered --players-command for ${maxSilentSeconds} seconds, so its health pings stop: ${answer.problem}`,
+      );
     }
     // An SDK server that has restarted checks nothing until its first ping. So if the server has had twice the time
     // that it needs to fail, one round has pings again.
@@ -151,13 +163,21 @@ export class PlayerWatch {
     await sdk.setAnnotation(EMPTY_KEY, this.#empty.mark, signal);
   }
 
+  /** Stores or withdraws the verdict that `why` reports. It writes only a change, and the next round repeats a failed call. */
+  async #declare(verdict: WrapperVerdict | undefined, server: ServerView): Promise<void> {
+    const { sdk, signal } = this.#options;
+    const annotations = server.object_meta?.annotations ?? {};
+    if (verdict?.limit === verdictIn(annotations)?.limit) return;
+    const text = verdict ? verdictText(verdict, annotations) : "";
+    await sdk.setAnnotation(WRAPPER_VERDICT_ANNOTATION.slice(SDK_PREFIX.length), text, signal);
+  }
+
   /** The usual stop follows, and lets the game save. That stop can begin before the call has returned. */
   async #endMatch(): Promise<boolean> {
     const { maxEmptySeconds = 0, sdk, log, signal } = this.#options;
-    this.verdict = emptyLine(maxEmptySeconds);
-    log(this.verdict);
+    log(`the server has had no players for ${maxEmptySeconds} seconds, so its match is ended`);
     if (await sdk.tryShutdown(signal)) return true;
-    this.verdict = this.#empty = undefined;
+    this.#empty = undefined;
     return false;
   }
 

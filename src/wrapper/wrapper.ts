@@ -80,8 +80,6 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   // With `#!/usr/bin/env`, the script starts, and `env` fails.
   const problem = !wasReady && exit.code === NOT_FOUND && (await (await failedStarts()).interpreterProblem(program));
   if (problem) log(`cannot start ${program}: ${problem}`);
-  // The output of the game's stop may have hidden this line.
-  if (players?.verdict) log(players.verdict);
   const ending = exit.signal ? `was killed by ${exit.signal}` : `exited with code ${exit.code}`;
   // With this target, a start script gets the signal only after its game has exited.
   const isAfterGame = options.stopTarget === "Game" && exit.cause === "Stopped" && exit.signal;

@@ -1,4 +1,5 @@
 /** What the local node agent knows of a match whose log it keeps. */
+import type { WrapperVerdict } from "./wrapper-verdict.ts";
 
 /** Times are in milliseconds since the epoch. */
 export interface LoggedMatch {
@@ -24,6 +25,7 @@ export interface MatchEnd {
   readonly storedTime?: number | undefined;
   readonly reason: string;
   readonly endedBy?: string | undefined;
+  readonly wrapperVerdict?: WrapperVerdict | undefined;
   /** Normal ends do not push out its log. This is no count of failed matches, which `isFailedMatch` decides. */
   readonly failed: boolean;
 }

@@ -6,6 +6,7 @@ import { customResource, customResourceDefinition } from "../agones/schema/defin
 import { Int32, MapOf } from "../agones/schema/schema.ts";
 import type { StopFailure } from "../core/container-exit.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
+import type { WrapperVerdict } from "../core/wrapper-verdict.ts";
 import type { JsonObject } from "../meta/json.ts";
 import type { KubeObject } from "../meta/object.ts";
 import type { EndReason } from "./end-reason.ts";
@@ -73,6 +74,18 @@ const Ending = Type.Object({
       description:
         "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended.",
     }),
+  ),
+  wrapperVerdict: Type.Optional(
+    Type.Object(
+      {
+        limit: Type.Unsafe<WrapperVerdict["limit"]>({
+          type: "string",
+          description: "Empty for --max-empty-seconds, or Silent for --max-silent-seconds.",
+        }),
+        seconds: Int32({ description: "The value of that flag." }),
+      },
+      { description: "The limit that its wrapper had reached." },
+    ),
   ),
   recentMatches: Type.Optional(
     Type.Object(

@@ -62,6 +62,19 @@ test("a command that exits at once with code 0 is not advised to load for longer
   expect(after(20)).toContain("initialDelaySeconds");
 });
 
+test("a wrapper's limit is named only if it was declared, whatever the game has printed", async () => {
+  const { run, record, finished } = await open();
+  const output =
+    "<eve> stadion wrap: the game has not answered --players-command for 9 seconds, so its health pings stop: x\n";
+  await record("forged", { reason: "HealthTimeout", output });
+  await record("silent", { reason: "HealthTimeout", output, wrapperVerdict: { limit: "Silent", seconds: 90 } });
+  finished("empty", { wrapperVerdict: { limit: "Empty", seconds: 300 } });
+  const summary = async (name: string) => JSON.parse((await run(`why ${name} -o json`)).out).summary;
+  expect(await summary("forged")).not.toContain("--players-command");
+  expect(await summary("silent")).toContain("--players-command for 90 seconds");
+  expect(await summary("empty")).toContain("no players for 300 seconds");
+});
+
 describe("a label", () => {
   test("finds every running and ended server of a match, once", async () => {
     const { run, client, record, keep, finished } = await open();

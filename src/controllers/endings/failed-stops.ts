@@ -1,6 +1,7 @@
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { STOP_WARNINGS, TEST_RUN_KILLED } from "#api/core/supervision.ts";
 import { STOP_FAILURES } from "#api/endings/end-reason.ts";
+import type { KubeObject } from "#api/meta/object.ts";
 import type { EndedServer } from "#kube/caches/endings/tracker.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -8,6 +9,12 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 
 /** For one fleet's failed stops of one kind. A game that ignores SIGTERM fails every stop, which must not cost a write each. */
 export const REPORT_RATE = { burst: 10, refillMs: 600_000 };
+
+/** The subject of an Event about a server that may be gone. */
+export function referenceTo({ namespace, ending }: EndedServer): KubeObject {
+  const metadata = { namespace, name: ending.gameServerName, uid: ending.gameServerUID };
+  return { apiVersion: `${GAMESERVERS.group}/${GAMESERVERS.version}`, kind: GAMESERVERS.kind, metadata };
+}
 
 /** Records a Warning for failed stops, and decides which of them are worth a record. */
 export class FailedStops {
@@ -33,10 +40,8 @@ export class FailedStops {
     return true;
   }
 
-  #warn({ namespace, ending }: EndedServer, reason: string, message: string): void {
-    const metadata = { namespace, name: ending.gameServerName, uid: ending.gameServerUID };
-    const server = { apiVersion: `${GAMESERVERS.group}/${GAMESERVERS.version}`, kind: GAMESERVERS.kind, metadata };
-    this.#recorder.event(server, "Warning", reason, message);
+  #warn(ended: EndedServer, reason: string, message: string): void {
+    this.#recorder.event(referenceTo(ended), "Warning", reason, message);
   }
 
   #take(key: string): boolean {

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
+import { verdictOfMatch, verdictOfServer } from "#api/endings/empty-match.ts";
 import type { GameServerRecord } from "#api/endings/record.ts";
 import { alreadyExists, notFound, statusError } from "#api/meta/status.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
@@ -227,4 +228,22 @@ test("during a crash loop, a failed match gets its record at once, and the last 
   });
   await clock.advance(60_000);
   expect(names()).toContain("loop-29");
+});
+
+test("only a match that the wrapper ended gets an Event, which explains no other match of its server", () => {
+  const { end, recorder } = start();
+  const match = (minute: number) => ({
+    reason: "Completed",
+    inMatch: true,
+    matchStartedAt: `2030-01-01T00:0${minute}:00.000Z`,
+  });
+  const wrapperVerdict = { limit: "Empty", seconds: 30 };
+  end("a", { ...match(1), wrapperVerdict }, "default", true);
+  end("a", match(2));
+  const { events } = recorder;
+  expect(events).toHaveLength(1);
+  expect([1, 2].map((each) => verdictOfMatch(events, match(each).matchStartedAt))).toEqual([wrapperVerdict, undefined]);
+  expect(verdictOfServer(events)).toBeUndefined();
+  end("b", { ...match(3), wrapperVerdict });
+  expect(verdictOfServer(recorder.events)).toEqual(wrapperVerdict);
 });

@@ -1,4 +1,5 @@
 import { FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
+import { emptyMatchEvent } from "#api/endings/empty-match.ts";
 import { isFailedMatch, isFailure } from "#api/endings/end-reason.ts";
 import { type Ending, GAMESERVERRECORDS, type GameServerRecord, recordNameOf } from "#api/endings/record.ts";
 import { isAlreadyExists, isNamespaceTerminating, isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
@@ -12,7 +13,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import { decideRetention, RECORD_LIMITS, type RecordRef } from "./decide-retention.ts";
-import { FailedStops } from "./failed-stops.ts";
+import { FailedStops, referenceTo } from "./failed-stops.ts";
 
 /** For all records together. */
 export const CREATION_RATE = { burst: 20, refillMs: 1000 };
@@ -59,6 +60,8 @@ export class RecordKeeper implements Runnable {
   }
 
   add(ended: EndedServer): void {
+    const empty = emptyMatchEvent(ended.ending, ended.isReused ?? false);
+    if (empty) this.#options.recorder.event(referenceTo(ended), "Normal", empty.reason, empty.message);
     // A record says that its server is gone.
     if (ended.isReused) return;
     const isFailedStop = this.#failedStops.report(ended);

@@ -1,7 +1,9 @@
 /** Finds the match that an ID names: the running one, or else the latest. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { order } from "#api/meta/object-order.ts";
 import { oneLine } from "#api/meta/printable.ts";
@@ -38,6 +40,7 @@ export interface FoundMatch extends Trace, MatchEnd {
   readonly namespace: string;
   readonly matchId: string;
   readonly run?: number | undefined;
+  readonly wrapperVerdict?: WrapperVerdict | undefined;
   /** From its record. The output is left out unless it is of this match alone. */
   readonly ending?: Ending | undefined;
   /** The recorded failures of the ID's other servers, newest first. */
@@ -84,6 +87,7 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
     startedAt: startedAt || undefined,
     ...(state === "Ended" && decideMatchEnd({ answer: current, ending, seen: log?.end })),
     ...(ending?.inMatch && { endReason: ending.reason }),
+    wrapperVerdict: log?.end?.wrapperVerdict ?? ending?.wrapperVerdict,
     ending: ending && { ...ending, output: ending.onlyMatch ? ending.output : undefined },
     otherFailures: failures
       .filter((each) => each !== ending && (each.fleetName ?? "") === (trace.fleet ?? ""))

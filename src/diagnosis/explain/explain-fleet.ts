@@ -75,7 +75,7 @@ export async function explainFleet(
   const output =
     first &&
     (first.output ?? (await explainServer(source, namespace, first.gameServerName, first.gameServerUID))?.output);
-  const limit = first && explainLimit(first, output);
+  const limit = first && explainLimit(first, first.wrapperVerdict);
   const { readyReplicas = 0, allocatedReplicas = 0, rollout } = fleet?.status ?? {};
   const [facts] = factsOf({ ...snapshot, fleets: fleet ? [fleet] : [] });
   return {

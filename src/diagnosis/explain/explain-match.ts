@@ -1,4 +1,6 @@
 /** Gathers what the cluster knows about a match. The result is the JSON output of `stadion why --match-id`. */
+import type { Event } from "#api/core/event.ts";
+import { verdictOfMatch } from "#api/endings/empty-match.ts";
 import type { Reader } from "#kube/client.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
@@ -25,11 +27,13 @@ export interface MatchExplanation extends Explanation, FoundMatch {
 export type MatchOutput = Pick<MatchExplanation, "hasLog" | "output" | "logProblem">;
 
 export async function explainMatch(source: Source, match: FoundMatch, log: MatchOutput): Promise<MatchExplanation> {
-  const { namespace, matchId, state, ending } = match;
+  const { namespace, matchId, state, ending, startedAt = "", endedAt = "" } = match;
   const server = await serverOf(source.client, match);
   const host = server && isLatestMatch(server, match.matchUid) ? server : undefined;
   const cause = state === "Ended" ? causeOfMatch(match, ending) : undefined;
   const remedy = ending && (await serverRemedy(source.client, namespace, ending));
+  const events = await eventsOfCompleted(source.client, match);
+  const wrapperVerdict = match.wrapperVerdict ?? verdictOfMatch(events, startedAt);
   const found: MatchExplanation = {
     kind: "Match",
     name: matchId,
@@ -40,22 +44,22 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     ...match,
     run: match.run ?? (host?.spec.reuse && runOf(host)),
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
+    wrapperVerdict,
     ...remedy,
     replaced: host && describeReplaced([host]),
     advice: remedy && (remedy.badNodes || ending?.reason === cause?.reason) ? remedy.advice : cause && adviceFor(cause),
-    ...((await wasUnplayed(source.client, match)) && UNPLAYED),
+    ...(allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt)) && UNPLAYED),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
     // A reused server may have failed in a later match.
     files: await keptFilesOf(source, ending?.gameServerUID),
   };
-  return explainedBy(found, cause && explainLimit(cause, log.output));
+  return explainedBy(found, cause && explainLimit(cause, wrapperVerdict));
 }
 
-/** False for a match with a record, which says more. */
-async function wasUnplayed(client: Reader, match: FoundMatch): Promise<boolean> {
-  const { namespace, gameServerName, endReason, ending, startedAt = "", endedAt = "" } = match;
-  if (endReason !== "Completed" || ending) return false;
-  const events = await serverEvents(client, namespace, `involvedObject.name=${gameServerName}`);
-  return allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt));
+/** Empty unless the match was completed without a record, which would say more. */
+async function eventsOfCompleted(client: Reader, match: FoundMatch): Promise<readonly Event[]> {
+  const { namespace, gameServerName, endReason, ending } = match;
+  if (endReason !== "Completed" || ending) return [];
+  return serverEvents(client, namespace, `involvedObject.name=${gameServerName}`);
 }

@@ -6,6 +6,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, PODS } from "#api/core/resources.ts";
+import { verdictOfServer } from "#api/endings/empty-match.ts";
 import { END_REASONS, type EndReason, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
@@ -110,7 +111,7 @@ export async function explainServer(
     return {
       ...known,
       summary: describeCause(ending),
-      ...explainedBy(await serverRemedy(client, namespace, ending), explainLimit(ending, known.output)),
+      ...explainedBy(await serverRemedy(client, namespace, ending), explainLimit(ending, ending.wrapperVerdict)),
       ending,
       match,
     };
@@ -120,7 +121,7 @@ export async function explainServer(
       ...known,
       ...unrecorded,
       match,
-      ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, known.output),
+      ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, log?.wrapperVerdict ?? verdictOfServer(events)),
     };
   }
   const problem = await queryProblem(source, server);

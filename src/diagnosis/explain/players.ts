@@ -1,8 +1,10 @@
-/** Finds what `--players-command` has found out or decided, in the game's log. */
+/** Explains what `--players-command` has found out or decided. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 import { describeFailedStop } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
-import { emptySeconds, lastQueryProblem, noAnswerLine, SEARCHED_LINES, silentSeconds } from "#wrapper/player-log.ts";
+import { lastQueryProblem, noAnswerLine, SEARCHED_LINES } from "#wrapper/player-log.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import type { Remedy } from "./remedy.ts";
@@ -18,14 +20,13 @@ interface Limit {
 type Cause = Partial<Pick<Ending, "reason" | "stopFailure">>;
 
 /** Undefined unless one of the wrapper's limits explains the end. */
-export function explainLimit({ reason, stopFailure }: Cause, output: string | undefined): Limit | undefined {
-  const silent = reason === "HealthTimeout" && silentSeconds(output);
-  if (silent)
-    return { summary: `The game stopped answering --players-command for ${silent} seconds`, advice: SILENT_ADVICE };
-  const empty = reason === "Completed" && emptySeconds(output);
-  if (!empty) return undefined;
+export function explainLimit({ reason, stopFailure }: Cause, verdict: WrapperVerdict | undefined): Limit | undefined {
+  const { limit, seconds } = verdict ?? {};
+  if (reason === "HealthTimeout" && limit === "Silent")
+    return { summary: `The game stopped answering --players-command for ${seconds} seconds`, advice: SILENT_ADVICE };
+  if (reason !== "Completed" || limit !== "Empty") return undefined;
   return {
-    summary: `The wrapper ended the match: it had no players for ${empty} seconds${describeFailedStop(stopFailure)}`,
+    summary: `The wrapper ended the match: it had no players for ${seconds} seconds${describeFailedStop(stopFailure)}`,
     advice: adviceFor({ reason, stopFailure }),
   };
 }

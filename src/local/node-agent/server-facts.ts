@@ -1,4 +1,5 @@
 /** Tells the node agent how each game server ended, which decides how long its log is kept, and by which labels it is found. */
+
 import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type EndReason, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
@@ -7,6 +8,7 @@ import type { DescribeServer } from "#cluster/node/state/pod-store.ts";
 import type { ServerFacts } from "#cluster/node/state/state-folder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
+import { verdictIn } from "#rules/match/wrapper-verdict.ts";
 
 /** Of all keys and values together. The agent saves them with each change of a Pod. */
 const MAX_LABELS_LENGTH = 2048;
@@ -25,7 +27,8 @@ export function serverFacts(gameServers: Pick<Informer<GameServer>, "addHandler"
     const { uid = "", labels: own } = server.metadata;
     const fleet = own?.[FLEET_LABEL];
     const { labels = {}, reason, ...outcome } = outcomeOf(server);
-    const names = { ...(fleet && { fleet }), ...(reason && { reason }) };
+    const wrapperVerdict = verdictIn(server.metadata.annotations);
+    const names = { ...(fleet && { fleet }), ...(reason && { reason }), ...(wrapperVerdict && { wrapperVerdict }) };
     return { uid, container: server.spec.container ?? "", ...names, labels: limited(labels), ...outcome };
   };
 }

@@ -5,6 +5,8 @@ import { isFailure } from "#api/endings/end-reason.ts";
 import { runOf } from "../gameserver/reuse.ts";
 import { endOf, goesOn, namesOf } from "./decide-match.ts";
 import { readMatch } from "./read.ts";
+import { resetAsShutdown } from "./transition.ts";
+import { verdictIn } from "./wrapper-verdict.ts";
 
 export function describeMatch(server: GameServer): LoggedMatch {
   const { namespace, gameServerName, fleet, matchId, matchLabels, matchUids } = namesOf(server);
@@ -19,7 +21,8 @@ export function matchEnd(server: GameServer, later: GameServer | undefined, time
   if (goesOn(match, later)) return undefined;
   const { reason, endedBy, endedAt: storedTime } = endOf(match, later);
   const failed = reason === "Unhealthy" || (reason !== "Unknown" && reason !== "Replaced" && isFailure(reason));
-  return { time, storedTime, reason, endedBy, failed };
+  const last = later && later.metadata.uid === server.metadata.uid ? resetAsShutdown(server, later) : server;
+  return { time, storedTime, reason, endedBy, failed, wrapperVerdict: verdictIn(last.metadata.annotations) };
 }
 
 /** Extracts the server's UID, with which a match UID starts. */

@@ -70,6 +70,11 @@ export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
 export const OPEN_UNTIL_TERMINATION_ANNOTATION = "stadion.dev/open-until-termination";
 /** The wrapper's last count of the players on a server without a match. It is absent until there has been one. */
 export const WRAPPER_PLAYERS_ANNOTATION = "agones.dev/sdk-wrapper-players";
+/**
+ * `Empty,SECONDS,RUN,LAST_ALLOCATED` or `Silent,SECONDS,RUN`: the limit that the wrapper has reached. It outlasts a reset, which
+ * can be in the same write.
+ */
+export const WRAPPER_VERDICT_ANNOTATION = "agones.dev/sdk-wrapper-verdict";
 /** `START/END` in RFC 3339: the set no longer wants this Ready server, and waits for those players to leave. */
 export const PLAYER_WAIT_ANNOTATION = "stadion.dev/player-wait";
 /** `NODE,…`: where starts of the server's set had just failed. Its Pod prefers other nodes. */
@@ -227,6 +232,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [MATCH_END_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [RUN_EXIT_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
   [END_CAUSE_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
+  [WRAPPER_VERDICT_ANNOTATION]: { lasts: "server", setBy: "game" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },
   [ERRORED_AT_ANNOTATION]: { lasts: "server", setBy: "other" },
   [READY_CONTAINER_ID_ANNOTATION]: { lasts: "server", setBy: "other" },

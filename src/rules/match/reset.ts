@@ -1,5 +1,5 @@
 /** The transition to a server's next run, and the record of replaced metadata that it needs. */
-import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX, SDK_VERSION_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
+import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import { runOf } from "../gameserver/reuse.ts";
@@ -19,7 +19,9 @@ import { readMatch } from "./read.ts";
 
 type Replaced = Readonly<Record<Kind, Readonly<Record<string, unknown>>>>;
 
-const isFromGame = (key: string): boolean => key.startsWith(SDK_PREFIX) && key !== SDK_VERSION_ANNOTATION;
+/** The keys that a game sets for one run. */
+const isFromGame = (key: string): boolean =>
+  key.startsWith(SDK_PREFIX) && KEYS.annotations.get(key)?.lasts !== "server";
 
 /** Parses `REPLACED_ANNOTATION`. A malformed record counts as empty. */
 function replacedIn({ metadata }: GameServer): Replaced {

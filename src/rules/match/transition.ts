@@ -37,6 +37,7 @@ import {
   TEST_SERVER_ANNOTATION,
   WAS_LOADED_ANNOTATION,
   WORLD_ANNOTATION,
+  WRAPPER_VERDICT_ANNOTATION,
 } from "./keys.ts";
 import { type MarkChange, withMark } from "./marks.ts";
 import { beganWithLoad, isBetweenMatches, isLoaded, readMatch } from "./read.ts";
@@ -237,6 +238,9 @@ function recover(stored: GameServer, seen: GameServer): GameServer {
 export function resetAsShutdown(last: GameServer, later: GameServer): GameServer {
   if (runOf(later) <= runOf(last)) return later;
   const caller = runOf(later) === runOf(last) + 1 ? later.metadata.annotations?.[ENDED_BY_ANNOTATION] : undefined;
-  const ended = { ...last, metadata: { ...last.metadata, resourceVersion: later.metadata.resourceVersion } };
+  const ended = annotate(
+    { ...last, metadata: { ...last.metadata, resourceVersion: later.metadata.resourceVersion } },
+    pick(later.metadata.annotations, (key) => key === WRAPPER_VERDICT_ANNOTATION),
+  );
   return caller === undefined ? { ...ended, status: { ...last.status, state: "Shutdown" } } : shutDownBy(ended, caller);
 }

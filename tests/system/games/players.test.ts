@@ -51,6 +51,8 @@ test.concurrent.for([
       expect(await endOf(id)).toBe("Completed Completed");
       await eventually(async () => expect((await json(`why --match-id ${id}`)).summary).toContain("no players for 10"));
       expect(readFileSync(`${file}.saves`, "utf8")).toContain("saved");
+      const { startedAt } = await json(`why --match-id ${id}`);
+      await eventually(async () => expect(await cluster.stadion("get events -o json")).toContain(`at ${startedAt}: `));
     }
   },
 );

@@ -138,6 +138,20 @@ spec:
                 stopFailure:
                   type: string
                   description: "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended."
+                wrapperVerdict:
+                  type: object
+                  required:
+                    - limit
+                    - seconds
+                  properties:
+                    limit:
+                      type: string
+                      description: Empty for --max-empty-seconds, or Silent for --max-silent-seconds.
+                    seconds:
+                      type: integer
+                      format: int32
+                      description: The value of that flag.
+                  description: The limit that its wrapper had reached.
                 recentMatches:
                   type: object
                   required:

@@ -11,6 +11,7 @@ import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -33,6 +34,7 @@ export interface EndedPod {
   readonly serverUid?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
+  readonly wrapperVerdict?: WrapperVerdict;
   /** The container to read when a request names none. */
   readonly container?: string;
   /** Set if only this match's part of the log is kept, which ends at `logEnd`. `uid` then names the copy. */
@@ -240,8 +242,10 @@ export class EndedLogs implements Runnable {
       for (const { container, run } of sources) await rm(this.fileOf(uid, container, run), { force: true });
       throw error;
     }
-    const { uid: serverUid, fleet, container, labels, reason } = server ?? {};
-    const facts = Object.entries({ serverUid, fleet, container, labels, reason }).filter(([, value]) => value);
+    const { uid: serverUid, fleet, container, labels, reason, wrapperVerdict } = server ?? {};
+    const facts = Object.entries({ serverUid, fleet, container, labels, reason, wrapperVerdict }).filter(
+      ([, value]) => value,
+    );
     const names: Partial<EndedPod> = Object.fromEntries(facts);
     return { ...names, uid, namespace, name, kind: kindOf(record), endedAt: this.#options.clock.now(), runs };
   }

@@ -23,9 +23,11 @@
  *
  * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
  */
+
 import { existsSync } from "node:fs";
 import { chmod, mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { MountPointError, removeTree } from "#runtime/remove-tree.ts";
 import type { Termination } from "../pod/decide-restart.ts";
@@ -61,6 +63,7 @@ export interface ServerFacts {
   readonly labels?: Readonly<Record<string, string>>;
   /** Why it ended, if the server itself shows that. */
   readonly reason?: string;
+  readonly wrapperVerdict?: WrapperVerdict;
   /** The game's container. */
   readonly container: string;
   /** It is Allocated, or was when it ended. */

@@ -1,4 +1,5 @@
 /** Collects the facts about an ended server. */
+
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -12,6 +13,7 @@ import { templateHash } from "#rules/fleet/rollout.ts";
 import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
 import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { verdictIn } from "#rules/match/wrapper-verdict.ts";
 
 export const MAX_MESSAGE_LENGTH = 512;
 /** Of all keys and values together. */
@@ -46,11 +48,14 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
   const matchSeconds = inMatch && started ? { allocated: Math.max(0, Math.round((endedAt - started) / 1000)) } : {};
   const { id, isFirstOfRun, sharesOutput } = readMatch(server);
   const parameters = suspectedParameters(server).map(([parameter]) => parameter);
+  const run = runOf(server) - (endedBetweenRuns(server) ? 1 : 0);
+  const wrapperVerdict = verdictIn(server.metadata.annotations, run);
   return {
+    ...(wrapperVerdict && { wrapperVerdict }),
     ...(parameters.length > 0 && { parameters }),
     gameServerName: name,
     gameServerUID: uid,
-    run: server.spec.reuse && runOf(server) - (endedBetweenRuns(server) ? 1 : 0),
+    run: server.spec.reuse && run,
     fleetName: labels?.[FLEET_LABEL] || undefined,
     gameServerSetName: labels?.[GAMESERVERSET_LABEL],
     revision: set && revisionOf(set, fleet),
