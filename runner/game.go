@@ -90,6 +90,8 @@ type game struct {
 	seen atomic.Pointer[seenGame]
 	// The exit code of a game that was killed below its script during the stop.
 	killedWith atomic.Int32
+	// The error code with which the game has exited. A script that was left to finish may not pass it on.
+	failedWith atomic.Int32
 	// The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete.
 	isInterrupted atomic.Bool
 }

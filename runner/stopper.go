@@ -85,12 +85,14 @@ func (s *stopper) keepAwake(games []*process) {
 	}()
 }
 
-// noteExit reports a game that was killed. It returns the exit code, which is known only while the game's parent is paused.
+// noteExit reports a game that was killed or has failed. It returns the exit code, which is known only while the game's parent is paused.
 func (s *stopper) noteExit(game *process) int {
 	code := game.zombieCode()
 	clean := []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTERM}
-	if code > 128 && code < 160 && !slices.Contains(clean, syscall.Signal(code-128)) {
+	if isSignal := code > 128 && code < 160; isSignal && !slices.Contains(clean, syscall.Signal(code-128)) {
 		s.run.killedWith.Store(int32(code))
+	} else if !isSignal && code > 0 {
+		s.run.failedWith.Store(int32(code))
 	}
 	return code
 }

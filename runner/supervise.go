@@ -111,7 +111,7 @@ func (game *game) isStoppedBy(signal syscall.Signal) bool {
 func (game *game) result() int {
 	code := cmp.Or(int(game.killedWith.Load()), game.exitCode())
 	if code == 0 && game.isInterrupted.Load() {
-		code = codeOf(syscall.SIGTERM)
+		code = cmp.Or(int(game.failedWith.Load()), codeOf(syscall.SIGTERM))
 	}
 	if slices.Contains(game.normalExitCodes, strconv.Itoa(code)) {
 		return 0

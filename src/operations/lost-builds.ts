@@ -6,6 +6,7 @@ import { expandVariables } from "#api/core/variables.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import {
   type Build,
+  type ImageCommand,
   type ImageMap,
   recordedBuild,
   type Snapshot,
@@ -87,13 +88,20 @@ async function folderProblems(
   if (newer) {
     // A game's own logs and saves are newer too, so only an undo that would restore nothing else is refused.
     const isPutBack = changedFiles(recordedBuild(running), build).length > 0;
-    const restoresNothing = !isPutBack && hasSameStart(fleet.spec) && hasSameSettings(template, fleet.spec.template);
+    const isSame =
+      deepEqual(wrapperFlagsOf(mapped), wrapperFlagsOf(running)) && hasSameSettings(template, fleet.spec.template);
+    const restoresNothing = !isPutBack && hasSameStart(fleet.spec) && isSame;
     const message = `${lost}: new servers run whatever is now in ${start.folder}, where ${relative(start.folder, newer)} has changed since`;
     return [{ message, needsForce: restoresNothing, remedy: "Fix the files there and release them" }];
   }
   const later = [...revisions.filter((each) => each.number > number), fleet.spec];
   const message = `${lost}: a later revision has the same folder and command, so new servers run whatever is now in ${start.folder}`;
   return later.some(hasSameStart) ? [{ message, needsForce: false }] : [];
+}
+
+function wrapperFlagsOf(mapped: ImageCommand | undefined): readonly string[] | undefined {
+  const words = mapped && wrapperArguments(mapped);
+  return words?.slice(0, words.indexOf("--"));
 }
 
 /** True if the templates differ at most in the game's image, and in the time of a restart. */

@@ -24,6 +24,7 @@ function stop(request) {
   if (flags.chatty) for (let line = 0; line < 3000; line++) writeSync(1, `${"saving ".repeat(14)}\n`);
   if (flags.hang) return;
   if (flags.killed) process.kill(process.pid, "SIGKILL");
+  if (flags.fails) process.exit(3);
   // As a script that suspends an idle game would do.
   if (flags["suspends-again"]) suspend();
   setTimeout(

@@ -172,6 +172,14 @@ const KILLS: readonly Row[] = [
     ...KILLED,
     events: ["SIGTERM", "uploaded"],
   },
+  {
+    name: "a save that fails below an upload",
+    script: "./game --fails\n./upload 0",
+    launch: { normalExitCodes: [143] },
+    needsExitCode: true,
+    end: "Crashed",
+    events: ["SIGTERM", "uploaded"],
+  },
   { name: "a save that is killed below a restart loop", script: "while :; do ./game --killed; done", ...KILLED },
   {
     name: "a save that is killed, with stopTarget Game",

@@ -49,8 +49,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "unseen-allocation": {
     effect: "Ready() undoes an allocation that the game has not seen",
     file: "src/sdkserver/writes/decide-state.ts",
-    from: "if (hasUnseenAllocation(gameServer, seenAllocation))",
-    to: "if (false)",
+    from: "if (hasUnseenAllocation(gameServer, seenAllocation) &&",
+    to: "if (false &&",
     breaks: ["only a game that has seen an allocation undoes it"],
     likelyWith: ["racing-calls"],
   },

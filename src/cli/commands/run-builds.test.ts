@@ -1,6 +1,6 @@
 /** How `run` and `apply` distinguish one release from the next. */
 import { createHash } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -90,6 +90,24 @@ test("undo refuses a revision whose file was overwritten, unless the file is res
   expect(await image()).toBe(images[0]);
   await run("delete fleet arena");
   expect(await loadImages(client)).toEqual({});
+});
+
+test("undo restores a flag of the wrapper, although the game has written a log in its folder", async () => {
+  const { build, release, run, client, stored, image, dataDir } = await setUp();
+  const folder = mkdtempSync(`${dataDir}-game-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  process.chdir(folder);
+  build("one");
+  const images = [];
+  for (const pattern of ["up", "wrong"]) {
+    await release(`--ready-on-log=${pattern}`);
+    await recordRevision(client, await stored(), images.push(await image()));
+  }
+  writeFileSync("server.log", "up");
+  const tomorrow = new Date(Date.now() + 86_400_000);
+  utimesSync("server.log", tomorrow, tomorrow);
+  expect(await run("rollout undo arena")).toMatchObject({ code: 0, err: expect.stringContaining("server.log") });
+  expect(await image()).toBe(images[0]);
 });
 
 test.for([

@@ -111,8 +111,8 @@ export class Stopper {
   noteExit(game: Pick<Member, "pid" | "startTime">): number | undefined {
     const stat = readStat(game.pid);
     const exitCode = stat?.startTime === game.startTime ? stat.exitCode : undefined;
-    if (exitCode && isSignalCode(exitCode) && failedStop({ exitCode }))
-      this.options.onVerdict?.({ killedWith: exitCode });
+    if (exitCode && failedStop({ exitCode }))
+      this.options.onVerdict?.(isSignalCode(exitCode) ? { killedWith: exitCode } : { failedWith: exitCode });
     return exitCode;
   }
 
