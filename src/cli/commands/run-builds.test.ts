@@ -1,11 +1,12 @@
 /** How `run` and `apply` distinguish one release from the next. */
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
-import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
+import { CHANGE_CAUSE_ANNOTATION, RELEASED_AT_ANNOTATION } from "#rules/fleet/rollout.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
 
@@ -104,8 +105,9 @@ test("undo restores a flag of the wrapper, although the game has written a log i
     await recordRevision(client, await stored(), images.push(await image()));
   }
   writeFileSync("server.log", "up");
-  const tomorrow = new Date(Date.now() + 86_400_000);
-  utimesSync("server.log", tomorrow, tomorrow);
+  const first = await client.get(CONTROLLER_REVISIONS, "default", "arena-1");
+  const annotations = { [RELEASED_AT_ANNOTATION]: "2020-01-01T00:00:00Z" };
+  await client.update(CONTROLLER_REVISIONS, { ...first, metadata: { ...first.metadata, annotations } });
   expect(await run("rollout undo arena")).toMatchObject({ code: 0, err: expect.stringContaining("server.log") });
   expect(await image()).toBe(images[0]);
 });

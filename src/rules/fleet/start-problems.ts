@@ -57,6 +57,8 @@ export interface StartSnapshot extends PodEvidence {
   readonly rejection: string | undefined;
   /** The latest failure; undefined unless starts are failing. */
   readonly backOff: FailedStart | undefined;
+  /** They omit their external address. A game that has called Ready waits there, and is not stuck. */
+  readonly nodesWithoutAddress?: readonly string[];
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -126,9 +128,9 @@ function presentProblems(wanted: number, snapshot: StartSnapshot): StartProblem[
       const obstacle = obstacleOf(server);
       return obstacle ? [{ ...obstacle, gameServerName: server.metadata.name }] : [];
     });
-  // A game that has called Ready has started, even if its server still waits for its node's address.
-  const hasStarted = (server: GameServer): boolean => server.status?.state === "RequestReady" && !isTestServer(server);
-  const stuck = starting.find((server) => !hasStarted(server) && timeLeft(server, snapshot) <= 0);
+  const awaitsAddress = ({ status }: GameServer): boolean =>
+    status?.state === "RequestReady" && !!snapshot.nodesWithoutAddress?.includes(status.nodeName ?? "");
+  const stuck = starting.find((server) => !awaitsAddress(server) && timeLeft(server, snapshot) <= 0);
   if (!stuck)
     return living < wanted && !starting.some(isTestServer)
       ? []

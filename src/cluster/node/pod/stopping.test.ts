@@ -27,11 +27,11 @@ test("a node shutdown gives each pod its own grace period, until it is cut short
 });
 
 test.each([
-  [{ stopCode: 0 }, []],
-  [{ stopCode: 143 }, []],
+  [{ stopCode: 0 }, [0]],
+  [{ stopCode: 143 }, [143]],
   [{ stopCode: 139 }, [139]],
   [{ stopMs: Number.POSITIVE_INFINITY }, [137]],
-])("a deleted pod gets a final status only if its stop fails: %o", async (behaviour, exitCodes) => {
+])("a deleted pod gets one final status, with its exit code: %o", async (behaviour, exitCodes) => {
   const node = await nodeWith(behaviour);
   await node.create();
   const writes = vi.spyOn(node.cluster, "updateStatus");
