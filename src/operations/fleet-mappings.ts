@@ -28,7 +28,7 @@ const GRACE_MS = 60_000;
 
 /** Fleets are named as `NAMESPACE/NAME`. */
 interface ImageUsers {
-  /** The fleets that declare their folder, with the mapping that each runs. */
+  /** The fleets that declare their folder, or did for this image, with the mapping that each runs. */
   readonly declaring: ReadonlyMap<string, ImageCommand>;
   /** The fleets that run the image's mapping, whatever it is. Undefined stands for a set without a fleet. */
   readonly following: readonly (string | undefined)[];
@@ -50,7 +50,8 @@ export function usersOf({ images, fleets, uses }: Cluster, image: string): Image
     if (!fleet) return !!shared?.fleets?.[key];
     const isAnnotated = fleet.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION] !== undefined;
     const { template } = fleet.spec;
-    if (gameOf(template).image === image) return isAnnotated;
+    // An undo can bring back the snapshot of a folder that the fleet no longer declares.
+    if (gameOf(template).image === image) return isAnnotated || !!shared?.fleets?.[key]?.mapping.snapshot;
     // The folder is that of the game's image, and not of a sidecar's.
     const isSidecar = template.spec.template.spec?.containers?.some((each) => each.image === image);
     return !!shared?.fleets?.[key] || (isAnnotated && !isSidecar);
