@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { parseAllDocuments } from "yaml";
 import { FLEETS } from "#api/agones/resources.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { listRevisions } from "#operations/rollout.ts";
@@ -97,6 +98,19 @@ test("an edited value is replaced only by a flag that sets it", async () => {
   expect((await release("--env A=3 --reuse --protocol UDP")).code).toBe(0);
   await set("reuse/maxMatches", 5);
   expect((await release("--reuse")).err).toContain("reuse.maxMatches");
+});
+
+test.each([
+  ["--strategy Recreate --min-ready-seconds 7", { replicas: 1, strategy: { type: "Recreate" }, minReadySeconds: 7 }],
+  ["", { replicas: 1, strategy: { type: "RollingUpdate" } }],
+])("a refusal names the flags with which init keeps a fleet from run %s", async (flags, spec) => {
+  const { run, release, set } = await setUp();
+  await release(flags);
+  await run("scale fleet arena --replicas 1");
+  await set("ports/0/containerPort", 7777);
+  const { err } = await run("run --name arena -- /bin/sh");
+  const { out } = await run(`init --name arena -f - ${err.match(/init((?: --\S+ \S+)*)/)?.[1]} -- /bin/sh`.split(/ +/));
+  expect(parseAllDocuments(out).map((each) => each.toJS())).toMatchObject([{ kind: "Fleet", spec }]);
 });
 
 test("a fleet that began with Recreate can change its strategy again and again, and keeps its surge", async () => {

@@ -293,10 +293,14 @@ async function checkSettings(
   const lines = [
     `fleet ${manifest.metadata.name} has settings that run did not write, and would remove or reset:`,
     ...dropped.map((path) => `  ${oneLine(path)}`),
-    "To keep them, release with a manifest: give init the same arguments, add the settings to its file, and apply that. Otherwise remove them from the fleet first",
+    `To keep them, release with a manifest: give init ${keptFlags(after as unknown as Fleet)} and run's other arguments, add the settings to its file, and apply that. Otherwise remove them from the fleet first`,
   ];
   throw new StadionError("Refused", lines.join("\n"));
 }
+
+/** The flags for the values that `run` takes from an existing fleet, which `init` does not read. */
+const keptFlags = ({ spec: { replicas = 0, strategy, minReadySeconds = 0 } }: Fleet): string =>
+  `--replicas ${replicas} --strategy ${strategy?.type ?? "RollingUpdate"}${minReadySeconds > 0 ? ` --min-ready-seconds ${minReadySeconds}` : ""}`;
 
 /** The command line for the fleet's history, without the values of variables, which may be secrets. */
 function typedCommand(command: readonly string[], options: RunOptions): string {
