@@ -110,7 +110,7 @@ func (game *game) isStoppedBy(signal syscall.Signal) bool {
 
 func (game *game) result() int {
 	code := cmp.Or(int(game.killedWith.Load()), game.exitCode())
-	if code == 0 && game.isInterrupted.Load() {
+	if code == codeOf(syscall.SIGTERM) || (code == 0 && game.isInterrupted.Load()) {
 		code = cmp.Or(int(game.failedWith.Load()), codeOf(syscall.SIGTERM))
 	}
 	if slices.Contains(game.normalExitCodes, strconv.Itoa(code)) {

@@ -11,7 +11,13 @@ import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, isGone } from "#runtime/games/process-tree.ts";
-import { ASSUMED_GRACE_MS, declaredPortsIn, exitCodeAfter } from "#runtime/games/stop-request.ts";
+import {
+  ASSUMED_GRACE_MS,
+  declaredPortsIn,
+  exitCodeAfter,
+  pollUntil,
+  REACTION_MS,
+} from "#runtime/games/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
@@ -132,6 +138,9 @@ export class GameProcess {
     stdin?.on("error", () => {});
     this.exited = new Promise((resolve) =>
       child.once("exit", async (code, signal) => {
+        // After `kill 0`, a busy machine can report the script's exit before the wrapper's own signal.
+        if (signal === "SIGTERM" && this.#isLauncher && !this.#seen && !this.isStopping && !hasOwnGroup(options))
+          await pollUntil(() => this.isStopping, systemClock, REACTION_MS);
         const exit = this.#exit(code, signal);
         this.#stopping.abort();
         // The game may still be saving after its launcher has exited.

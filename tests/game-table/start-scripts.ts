@@ -180,6 +180,13 @@ const KILLS: readonly Row[] = [
     end: "Crashed",
     events: ["SIGTERM", "uploaded"],
   },
+  {
+    name: "a save that fails, with stopTarget Game",
+    script: "./game --fails\nexit $?",
+    launch: { stopTarget: "Game" },
+    ...KILLED,
+    end: "Crashed",
+  },
   { name: "a save that is killed below a restart loop", script: "while :; do ./game --killed; done", ...KILLED },
   {
     name: "a save that is killed, with stopTarget Game",

@@ -63,7 +63,7 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
 const HIDDEN_CRASH = `${BY_STOP_FAILURE.Crashed} Shutdown() gives the match the outcome Completed, so after a crash, the game and its start script must exit with an error without calling it.`;
 
 const STOPPED_BY_SIGNAL =
-  "Check the game's save. A Java game exits like this after it has saved, but a game without a signal handler has not. Make it save and exit with 0, or stop it in its own way, with --stop-command, --stop-signal or a preStop hook.";
+  "Check the game's save. A Java game exits like this after it has saved, but a game without a signal handler has not. A stop below a start script always gives this code, unless the script uses exec or a trap. Make the game save and exit with 0, or stop it in its own way, with --stop-command, --stop-signal or a preStop hook.";
 
 const EXITED_EARLY =
   'The command exited with code 0 before the game was Ready, so read its output for the cause. A start script can hide a failure, as a pipe does without "set -o pipefail". It must also wait for the game.';

@@ -47,7 +47,7 @@ export interface StopOptions {
 export interface StopVerdict {
   /** The exit code of a game that a signal such as SIGKILL has ended during its save. */
   readonly killedWith?: number;
-  /** The error code with which the game has exited. A script that was left to finish may not pass it on. */
+  /** The error code with which the game has exited. A script may not pass it on, or be stopped before it can. */
   readonly failedWith?: number;
   /** The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete. */
   readonly isInterrupted?: true;
@@ -56,7 +56,7 @@ export interface StopVerdict {
 const TERMINATED = 143;
 
 export const exitCodeAfter = (exitCode: number, { killedWith, failedWith, isInterrupted }: StopVerdict): number =>
-  killedWith ?? (exitCode === 0 && isInterrupted ? (failedWith ?? TERMINATED) : exitCode);
+  killedWith ?? (exitCode === TERMINATED || (exitCode === 0 && isInterrupted) ? (failedWith ?? TERMINATED) : exitCode);
 
 /** Kubernetes' default. */
 export const ASSUMED_GRACE_MS = 30_000;
