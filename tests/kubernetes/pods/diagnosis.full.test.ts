@@ -1,5 +1,6 @@
 /** The table of ends and problems on real Pods, then with read-only permissions, and then without the match service. */
 import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { MatchesView } from "#dashboard/match-protocol.ts";
@@ -18,6 +19,8 @@ import {
   viewOf,
 } from "#tests/diagnosis-table/table.ts";
 import { runDashboard } from "#tests/process-harness/dashboard.ts";
+import { bundle } from "../../../tools/build/bundle.ts";
+import { isBundled, root } from "../../../tools/bundled.mjs";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { fleet } from "../pod-cluster/games.ts";
@@ -39,6 +42,8 @@ const rigOf = async (kubeconfig: string): Promise<Rig> => ({
 });
 
 beforeAll(async () => {
+  // The dashboard serves a built page.
+  if (!isBundled()) await bundle(root, join(root, "dist"));
   await cluster.reset();
   await cluster.install("agones.ping.install=false,agones.allocator.install=false,agones.controller.replicas=1");
   rig = await rigOf(ADMIN);
