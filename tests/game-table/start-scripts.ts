@@ -175,7 +175,6 @@ const KILLS: readonly Row[] = [
   {
     name: "a save that fails below an upload",
     script: "./game --fails\n./upload 0",
-    launch: { normalExitCodes: [143] },
     needsExitCode: true,
     end: "Crashed",
     events: ["SIGTERM", "uploaded"],
