@@ -139,7 +139,8 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 // An ended match has a nonce if its call returned it after a failover.
 func outrankLeaked(current, found []*answer) {
 	for _, a := range current {
-		if a.Nonce == "" || !slices.ContainsFunc(found, func(b *answer) bool { return !b.isFound() && b.Nonce == a.Nonce }) {
+		isOver := func(server responseBody) bool { return server.State == "Ended" && server.Nonce == a.Nonce }
+		if a.Nonce == "" || !slices.ContainsFunc(found, func(b *answer) bool { return slices.ContainsFunc(b.Servers, isOver) }) {
 			return
 		}
 	}

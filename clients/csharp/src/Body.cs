@@ -115,7 +115,7 @@ internal sealed record Body
     };
 
     /// <summary>Its state is not a MatchState, because it can be Replaced.</summary>
-    public sealed record ServerBody(string? State, string? GameServerName, string? MatchUid, int Generation);
+    public sealed record ServerBody(string? State, string? GameServerName, string? MatchUid, int Generation, string? Nonce);
     public sealed record PortBody(string Name = "", int Port = 0);
     public sealed record ListBody(string[]? Values, int Count, long Capacity);
     public sealed record MetadataBody(Dictionary<string, string>? Labels, Dictionary<string, string>? Annotations);

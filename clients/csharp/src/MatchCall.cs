@@ -107,7 +107,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             if (IsFound(best)) current = best;
             var highest = lookup.answers.Where(each => IsFound(each.Body) && each.Body.Generation == best.Generation);
             // An ended match has a nonce if its call returned it after a failover. It outranks the servers that the call has leaked.
-            var over = lookup.answers.Where(each => !IsFound(each.Body) && !string.IsNullOrEmpty(each.Body.Nonce)).Select(each => each.Body.Nonce);
+            var over = lookup.answers.SelectMany(each => each.Body.Servers ?? []).Where(each => each.State == "Ended" && !string.IsNullOrEmpty(each.Nonce)).Select(each => each.Nonce);
             if (current is not null && highest.All(each => over.Contains(each.Body.Nonce))) current = current with { Generation = current.Generation + 1 };
             return [.. highest.Select(each => new KnownServer(each.Body.GameServerName, each.Endpoint))];
         }

@@ -158,8 +158,10 @@ async function currentServers(question: Question, context: CallContext): Promise
     const all = await askClusters({ ...question, method: "resolve", retriesUnavailable: false, early }, brief);
     const current = all.filter((each) => isFound(each) && generationOf(each) === generationOf(all[0]));
     // An ended match has a nonce if its call returned it after a failover. It outranks the servers that the call has leaked.
-    const over = all.filter((each) => !isFound(each) && each.body.nonce).map(({ body }) => body.nonce);
-    if (!current.every(({ body }) => over.includes(body.nonce))) return current;
+    const over = all
+      .flatMap(({ body }) => body.servers ?? [])
+      .flatMap(({ state, nonce }) => (state === "Ended" && nonce) || []);
+    if (!current.every(({ body }) => over.includes(body.nonce ?? ""))) return current;
     return current.map((each) => ({ ...each, body: { ...each.body, generation: generationOf(each) + 1 } }));
   } catch {
     return [];

@@ -157,7 +157,8 @@ async def _current_servers(question: Question, context: Context) -> list[Answer]
         current = [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
         # An ended match has a nonce if its call returned it after a failover.
         # It outranks the servers that the call has leaked.
-        over = {body["nonce"] for body, _ in found if not _is_found(body) and body.get("nonce")}
+        servers = [server for body, _ in found for server in body.get("servers") or []]
+        over = {each["nonce"] for each in servers if each.get("state") == "Ended" and each.get("nonce")}
         if any(body.get("nonce") not in over for body, _ in current):
             return current
         return [({**body, "generation": (highest or 0) + 1}, endpoint) for body, endpoint in current]
