@@ -22,7 +22,11 @@ test.for([3, 8])("players get good matches with the features of seed %i", expect
 
 test.for([1, 4, 6, 7])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
 
-test.for([1576826347, 731900047, 731900019, 731900070])("seed %i breaks no rule", { tags: "slow" }, expectMatches);
+test.for([1576826347, 731900047, 731900019, 731900070])(
+  "seed %i breaks no rule",
+  { tags: ["slow", "full"] },
+  expectMatches,
+);
 
 test("a new fleet whose test run pings is Ready without waiting for the health checks", { tags: "slow" }, async () => {
   expect(select(await run(1, ["launch"]), "became", { state: "Ready" })[0]?.at).toBeLessThan(15_000);
