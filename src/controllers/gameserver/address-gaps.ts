@@ -23,7 +23,7 @@ interface Options {
 
 /**
  * The nodes that have stopped listing their external address, and may list it again. New servers there get the former list.
- * A new controller therefore finds a gap again in the node's servers, and only starts its time anew.
+ * A new controller therefore finds a gap again in the node's servers, and only restarts its time.
  */
 export class AddressGaps {
   readonly #options: Options;
