@@ -1,5 +1,5 @@
 /** Judges the batches of a run, and sets its days against saved ones. */
-import Table from "cli-table3";
+import { textTable } from "#cli/output.ts";
 import type { Figure } from "../figure.ts";
 import { CALM } from "./days.ts";
 import type { Score } from "./play.ts";
@@ -20,29 +20,26 @@ export function judgeBatch(batch: readonly Omit<Result, "isValid">[]): readonly 
 
 /** `source` completes the words "saved results". */
 export function tableOf(results: readonly Result[], baseline: SavedScores, source = "from Agones"): string {
-  const table = new Table({
-    head: [
-      "Day",
-      "Asked",
-      "Played",
-      "Refused",
-      "Cut",
-      "With a node",
-      "Wrong build",
-      "Pods",
-      "On failed nodes",
-      "Target",
-    ],
-    style: { head: [], border: [], compact: true },
-  });
+  const head = [
+    "Day",
+    "Asked",
+    "Played",
+    "Refused",
+    "Cut",
+    "With a node",
+    "Wrong build",
+    "Pods",
+    "On failed nodes",
+    "Target",
+  ];
   const columns = ["played", "refused", "cut", "cutWithNode", "wrongBuild", "pods", "onFailedNodes"] as const;
-  for (const result of results) {
+  const rows = results.map((result) => {
     const { day, score } = result;
     const saved = baseline.of(day);
     const cells = columns.map((name) => (saved ? `${score[name]} (${saved[name] ?? "?"})` : score[name]));
-    table.push([day.name, score.asked, ...cells, verdictOf(result)]);
-  }
-  return [table.toString(), ...summaryOf(results, baseline, source)].join("\n");
+    return [day.name, score.asked, ...cells, verdictOf(result)].map((cell) => String(cell ?? ""));
+  });
+  return [textTable(head, rows), ...summaryOf(results, baseline, source)].join("\n");
 }
 
 function verdictOf({ day: { target, withoutSafeguards }, score, isValid }: Result): string {

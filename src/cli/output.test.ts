@@ -16,6 +16,17 @@ test("columns fit their widest cell, without borders or trailing spaces", () => 
   ).toBe("NAME         AGE\na-long-name  1s\nb");
 });
 
+test.each([
+  ["日本", "日本  "],
+  ["🎮👨‍👩‍👧", "🎮👨‍👩‍👧  "],
+  ["e\u0301", "e\u0301     "],
+  ["\x1b[31mred\x1b[0m", "red   "],
+  ["a\x07", "a\\x07 "],
+  ["a\nb\tc", "a b c "],
+])("the cell %j is as wide as it appears", (cell, shown) => {
+  expect(textTable(["PLAYER", "X"], [[cell, "x"]])).toBe(`PLAYER  X\n${shown}  x`);
+});
+
 test("later rows keep the column widths, and widen them when needed", () => {
   const write = columnWriter();
   expect(

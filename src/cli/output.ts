@@ -1,4 +1,4 @@
-import Table from "cli-table3";
+import stringWidth from "fast-string-width";
 import { isJsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
 import type { Printer } from "#operations/outage.ts";
@@ -19,6 +19,8 @@ export const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 export interface Terminal extends Printer {
   /** Writes bytes unchanged. Absent if standard output is a terminal. */
   readonly outBytes?: (bytes: Uint8Array) => void;
+  /** Resolves when standard output has room for more, or is closed. A command that prints a stream must wait for it. */
+  readonly drained?: () => Promise<void>;
   /** Reads a line, which is empty at the end of input or on abort. Absent unless a person can reply. */
   readonly ask?: (prompt: string, signal: AbortSignal) => Promise<string>;
 }
@@ -30,21 +32,20 @@ export type ColumnWriter = (rows: readonly (readonly string[])[]) => string;
 
 /** Aligns columns without borders, with one line for each row. Each column stays as wide as its widest cell so far. */
 export function columnWriter(): ColumnWriter {
-  const none = ["top", "top-mid", "top-left", "top-right", "bottom", "bottom-mid", "bottom-left", "bottom-right"];
-  const empty = [...none, "left", "left-mid", "mid", "mid-mid", "right", "right-mid", "middle"];
-  let widths: readonly (number | null)[] = [];
-  return (rows) => {
-    const table = new Table({
-      chars: Object.fromEntries(empty.map((name) => [name, name === "middle" ? "  " : ""])),
-      style: { "padding-left": 0, "padding-right": 0, head: [], border: [] },
-    });
-    // The table measures its cells, as emoji and CJK characters are wider than their length. A first row carries the earlier widths.
-    const ruler = (rows[0] ?? []).map((_, position) => "-".repeat(widths[position] ?? 0));
-    table.push(ruler, ...rows.map((row) => row.map((cell) => ({ content: printable(cell).replace(/[\n\t]/g, " ") }))));
-    const lines = table.toString().split("\n").slice(1);
-    widths = table.options.colWidths;
-    return lines.map((line) => line.trimEnd()).join("\n");
+  const widths: number[] = [];
+  const measure = (cell: string, position: number) => {
+    const text = printable(cell).replace(/[\n\t]/g, " ");
+    // Emoji and CJK characters are wider than their length.
+    const width = stringWidth(text);
+    widths[position] = Math.max(widths[position] ?? 0, width);
+    return { text, width };
   };
+  return (rows) =>
+    rows
+      .map((row) => row.map(measure))
+      .map((row) => row.map(({ text, width }, position) => text + " ".repeat((widths[position] ?? 0) - width)))
+      .map((row) => row.join("  ").trimEnd())
+      .join("\n");
 }
 
 export const textTable = (head: readonly string[], rows: readonly (readonly string[])[]): string =>

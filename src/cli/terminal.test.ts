@@ -1,4 +1,5 @@
-import { Readable } from "node:stream";
+import { Readable, Writable } from "node:stream";
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { printLines } from "./logs/print-lines.ts";
 import { writeResult } from "./printers.ts";
@@ -53,4 +54,37 @@ test("a log reaches a pipe unchanged and a terminal without control characters, 
   const shown = String(await print(true));
   expect(shown).toContain("日本\\x1b[2J\n");
   expect(shown.replace(/[\n\t]/g, "")).not.toMatch(/\p{Cc}/u);
+});
+
+test.each([1, 3, 100])("each line of a log gets the prefix, in chunks of %i bytes", async (size) => {
+  const [log, out] = [Buffer.from("a\n\n\xff\rb\n\n\nc", "latin1"), stream(false)];
+  const chunks = Array.from({ length: Math.ceil(log.length / size) }, (_, at) =>
+    log.subarray(at * size, (at + 1) * size),
+  );
+  await printLines(chunks, createTerminal(out, out), "> ");
+  expect(out.bytes().toString("latin1")).toBe("> a\n> \n> \xff\rb\n> \n> \n> c\n");
+});
+
+test.each(["resumes", "leaves"])("a log is read no further until a paused reader %s", async (action) => {
+  const line = Buffer.from(`${"x".repeat(99)}\n`);
+  let read = 0;
+  function* log(): Generator<Buffer> {
+    for (; read < 100; read++) yield line;
+  }
+  const reader = Promise.withResolvers<Error | undefined>();
+  let received = 0;
+  const pipe = new Writable({
+    highWaterMark: 200,
+    write: (chunk: Buffer, _, written) => {
+      received += chunk.length;
+      void reader.promise.then(written);
+    },
+  }).on("error", () => {});
+  const printed = printLines(log(), createTerminal(pipe, pipe), "");
+  await setImmediate();
+  expect(read).toBeLessThan(5);
+  reader.resolve(action === "leaves" ? new Error("EPIPE") : undefined);
+  await printed;
+  await setImmediate();
+  expect(received).toBe(line.length * (action === "leaves" ? 1 : 100));
 });

@@ -7,7 +7,8 @@ import type { Terminal } from "./output.ts";
 
 export interface OutputStream {
   readonly isTTY?: boolean;
-  write(data: string | Uint8Array): unknown;
+  readonly writableNeedDrain?: boolean;
+  write(data: string | Uint8Array, written?: () => void): unknown;
 }
 
 export interface Keyboard {
@@ -25,6 +26,10 @@ export function createTerminal(stdout: OutputStream, stderr: OutputStream, keybo
   return {
     out: printer(stdout),
     err: printer(stderr),
+    drained: async () => {
+      // An empty write completes after those before it, or fails with them.
+      if (stdout.writableNeedDrain) await new Promise<void>((resolve) => stdout.write("", () => resolve()));
+    },
     ...(!stdout.isTTY && { outBytes: (bytes: Uint8Array) => void stdout.write(bytes) }),
     ...(isAttended && {
       ask: async (prompt: string, signal: AbortSignal) => {

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { JsonObject } from "#api/meta/json.ts";
-import { type Status, StatusError } from "#api/meta/status.ts";
+import { isExpired, type Status, StatusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -63,9 +63,13 @@ async function watch(session: Session, words: readonly string[], options: ShowOp
     });
     for await (const batch of changes)
       for (const { type, object } of batch) {
-        if (type === "ERROR") throw new StatusError(object as unknown as Status);
+        const failure = type === "ERROR" && new StatusError(object as unknown as Status);
+        // A slow reader can fall behind the changes that the server keeps.
+        if (isExpired(failure)) return;
+        if (failure) throw failure;
         const text = await print(object);
         if (text !== undefined) writeResult(session.terminal, options.output, text);
+        await session.terminal.drained?.();
       }
   };
 

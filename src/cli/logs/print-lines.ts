@@ -6,29 +6,36 @@ type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Prints a log in whole lines, so that several can be interleaved. */
 export async function printLines(chunks: Chunks, terminal: Terminal, prefix: string): Promise<void> {
-  const head = Buffer.from(prefix);
-  for await (const line of splitLines(chunks)) printLine(Buffer.concat([head, line]), terminal);
+  // Latin-1 turns each byte into one character, and back.
+  const head = Buffer.from(prefix).toString("latin1");
+  const prefixed = (block: Buffer): Buffer =>
+    Buffer.from(head + block.toString("latin1").split("\n").join(`\n${head}`), "latin1");
+  for await (const block of splitBlocks(chunks)) await printBlock(prefix ? prefixed(block) : block, terminal);
 }
 
-/** A pipe or file gets the log's own bytes, even if they are not UTF-8. */
-export function printLine(line: Buffer, terminal: Terminal): void {
-  if (terminal.outBytes) terminal.outBytes(Buffer.concat([line, NEWLINE]));
-  else terminal.out(line.toString());
+/** Adds a line break, and waits for a slow reader. A pipe or file gets the log's own bytes, even if they are not UTF-8. */
+export async function printBlock(block: Buffer, terminal: Terminal): Promise<void> {
+  if (terminal.outBytes) terminal.outBytes(Buffer.concat([block, NEWLINE]));
+  else terminal.out(block.toString());
+  await terminal.drained?.();
 }
 
-/** Yields lines without their line breaks. An unterminated last line counts, even if the stream fails. */
-export async function* splitLines(chunks: Chunks): AsyncGenerator<Buffer> {
+/** Yields one or more whole lines at a time, without the last line break. An unterminated line counts, even if the stream fails. */
+export async function* splitBlocks(chunks: Chunks): AsyncGenerator<Buffer> {
   const pieces: Uint8Array[] = [];
   try {
     for await (const chunk of chunks) {
-      let start = 0;
-      for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, start)) {
-        yield Buffer.concat([...pieces.splice(0), chunk.subarray(start, end)]);
-        start = end + 1;
-      }
-      if (start < chunk.length) pieces.push(chunk.subarray(start));
+      const end = chunk.lastIndexOf(10);
+      if (end >= 0) yield Buffer.concat([...pieces.splice(0), chunk.subarray(0, end)]);
+      if (end + 1 < chunk.length) pieces.push(chunk.subarray(end + 1));
     }
   } finally {
     if (pieces.length > 0) yield Buffer.concat(pieces);
   }
+}
+
+/** Yields lines without their line breaks. */
+export async function* splitLines(chunks: Chunks): AsyncGenerator<Buffer> {
+  for await (const block of splitBlocks(chunks))
+    for (const line of block.toString("latin1").split("\n")) yield Buffer.from(line, "latin1");
 }

@@ -9,13 +9,13 @@ import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag } from "#operations/hints.ts";
 import { openLog } from "#operations/logs.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { printLine, splitLines } from "../logs/print-lines.ts";
+import { printBlock, splitBlocks } from "../logs/print-lines.ts";
 import type { Session } from "../session.ts";
 import { findNamedMatch, type MatchOptions } from "./match-options.ts";
 import { NoMatchLog } from "./no-match-log.ts";
 import { lastOf, type MatchLogOptions, podMatchLog } from "./pod-match-log.ts";
 
-/** Yields lines without their line breaks. Throws `NoMatchLog`. */
+/** Yields one or more lines at a time, without the last line break. Throws `NoMatchLog`. */
 export function matchLog(
   session: Session,
   connection: Connection,
@@ -30,7 +30,7 @@ export function matchLog(
   // An earlier release ignores `matchUid`, so the request must not name a Pod.
   const request = { ...options, namespace, name: "-", matchUid, includeEnded: true, signal };
   return (async function* () {
-    yield* splitLines(await openLog(transport, request).catch(explainRefusal));
+    yield* splitBlocks(await openLog(transport, request).catch(explainRefusal));
     const matches = options.follow ? await session.agent.matches().catch(() => []) : [];
     if (matches.some((each) => each.matchUid === matchUid && each.sharesOutput)) throw new NoMatchLog("shared");
   })();
@@ -76,8 +76,8 @@ export async function printMatchLog(
   const match = await findNamedMatch(sourceOf(session, connection), options);
   let hasPrinted = false;
   try {
-    for await (const line of matchLog(session, connection, match, options)) {
-      printLine(line, terminal);
+    for await (const block of matchLog(session, connection, match, options)) {
+      await printBlock(block, terminal);
       hasPrinted = true;
     }
   } catch (error) {
@@ -88,6 +88,7 @@ export async function printMatchLog(
     if (!output)
       throw new StadionError("Refused", `cannot print ${subject}: ${describeMissingLog(session, match, error)}`);
     terminal.err(`Cannot print ${subject}: ${error.message}. Its record has these last lines.`);
-    for (const line of lastOf(output.trimEnd().split("\n"), options.tail)) printLine(Buffer.from(line), terminal);
+    for (const line of lastOf(output.trimEnd().split("\n"), options.tail))
+      await printBlock(Buffer.from(line), terminal);
   }
 }

@@ -113,8 +113,12 @@ async function* follow(
 ): AsyncGenerator<Buffer> {
   const waiting: TimedLine[] = [];
   let isClosed = false;
+  let printing: PromiseWithResolvers<void> | undefined;
   const reading = (async () => {
-    for await (const line of stream) if (line.time > after) waiting.push(line);
+    for await (const line of stream) {
+      if (line.time > after) waiting.push(line);
+      await printing?.promise;
+    }
   })().finally(() => {
     isClosed = true;
   });
@@ -124,7 +128,10 @@ async function* follow(
     const [lines, isLast] = [waiting.splice(0), isClosed];
     const range = await finder.after(lines);
     const own = within(range, lines);
+    // A slow reader pauses the stream.
+    printing = Promise.withResolvers();
     yield* own;
+    printing.resolve();
     if (isLast) return await reading;
     // The stream can lag behind the end.
     if (wasOver && own.length === 0) return;
