@@ -1,4 +1,4 @@
-/** `npm run generate -- reference`: writes the generated blocks of `docs/reference/`. `--verify` only reports stale pages. */
+/** `npm run generate -- reference`: writes the generated blocks of `docs/reference/` and `maintainers/`. `--verify` only reports stale pages. */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { generatedPages, pagePath, readPage } from "./reference/pages.ts";
@@ -8,7 +8,7 @@ const { values } = parseArgs({ options: { verify: { type: "boolean", default: fa
 for (const [name, page] of await generatedPages()) {
   if (!values.verify) writeFileSync(pagePath(name), page);
   else if (readPage(name) !== page) {
-    console.error(`docs/reference/${name}.md is not up to date; run npm run generate -- reference`);
+    console.error(`${pagePath(name)} is not up to date; run npm run generate -- reference`);
     process.exitCode = 1;
   }
 }

@@ -73,7 +73,7 @@ function damaged(object: JsonObject, damages: readonly Damage[]): JsonObject {
   }, object);
 }
 
-/** Kubernetes accepts arrays for strings that have a format. See `docs/differences.md`. */
+/** Kubernetes accepts arrays for strings that have a format. See `maintainers/minor-differences.md`. */
 const isDocumented = (embedded: JsonValue | undefined): boolean =>
   /must be of type \S+: \\"array\\"/.test(stringifyJson(embedded ?? null));
 

@@ -9,6 +9,8 @@ export interface Field {
   /** A value or a description, for display. */
   readonly default?: string;
   readonly limits: readonly string[];
+  /** The values of an enumeration. */
+  readonly values?: readonly string[];
   readonly meaning: string;
   readonly gate?: string;
   /** A Markdown reference to the page or identical field that documents the nested fields. */
@@ -64,6 +66,7 @@ function field(schema: JsonObject, path: string, required: boolean): Field {
     type: typeOf(schema),
     default: statedDefault(text) ?? (schema.default === undefined ? undefined : JSON.stringify(schema.default)),
     limits: limitsOf(schema, required),
+    values: schema.enum as readonly string[] | undefined,
     meaning: text.replace(DEFAULT, "").replace(GATE, "").trim(),
     gate: GATE.exec(text)?.[1],
   };

@@ -60,7 +60,7 @@ function sections(fields: readonly Field[], fleetFields: readonly Field[]): read
     return [
       `## ${code(part)}`,
       ...(shared.length > 0 ? [`As in a [Fleet](fleet.md#${part}): ${shared.map(code).join(", ")}.`] : []),
-      fieldTable(rows.filter((row) => !shared.includes(topField(row)))),
+      (part === "status" ? statusTable : fieldTable)(rows.filter((row) => !shared.includes(topField(row)))),
     ];
   });
 }
@@ -74,10 +74,22 @@ function fieldTable(fields: readonly Field[]): string {
     field.type,
     field.default === undefined ? "" : code(field.default),
     field.limits.join("; "),
-    meaningOf(field, fields) + (field.gate ? ` Gate: [${field.gate}](../feature-gates.md).` : ""),
+    meaningOf(field, fields) + gateOf(field),
   ]);
   return table(["Field", "Type", "Default", "Limits", "Meaning"], rows);
 }
+
+/** Users only read a status, so they need a field's possible values, but not the rules for writing it. */
+function statusTable(fields: readonly Field[]): string {
+  const rows = fields.map((field) => [
+    code(field.path),
+    field.values?.map(code).join(", ") ?? field.type,
+    meaningOf(field, fields) + gateOf(field),
+  ]);
+  return table(["Field", "Type or values", "Meaning"], rows);
+}
+
+const gateOf = ({ gate }: Field): string => (gate ? ` Gate: [${gate}](../feature-gates.md).` : "");
 
 function meaningOf({ meaning, membersAs }: Field, fields: readonly Field[]): string {
   const text = meaning.replaceAll("<", "&lt;");
@@ -89,10 +101,12 @@ function meaningOf({ meaning, membersAs }: Field, fields: readonly Field[]): str
 const POD_TEMPLATE =
   "[PodTemplateSpec](https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-template-v1/)";
 const OBJECT_META = "[ObjectMeta](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/object-meta/)";
+const CONDITION = "[as in Kubernetes](../conditions.md)";
 
 const elsewhere =
   ({ kind }: Kind): Elsewhere =>
   (path) => {
+    if (path === "status.conditions") return CONDITION;
     if (kind === "GameServer") return path === "spec.template" ? POD_TEMPLATE : undefined;
     if (path === "spec.template.spec") return "[GameServer](gameserver.md), its `spec`";
     return path === "spec.template.metadata" ? OBJECT_META : undefined;

@@ -12,10 +12,11 @@ import { withBlocks } from "./markdown.ts";
 import { metricReference } from "./metrics.ts";
 import { componentReference, programSection } from "./program-flags.ts";
 import { COMPONENTS } from "./programs.ts";
-import { serverKeyBlocks } from "./server-keys.ts";
+import { lifetimeBlocks, requestKeyBlocks } from "./server-keys.ts";
 import { ROOT, type Source } from "./sources.ts";
 
-export const pagePath = (name: string): string => join(ROOT, "docs/reference", `${name}.md`);
+export const pagePath = (name: string): string =>
+  join(ROOT, name.startsWith("internal-") ? "maintainers" : "docs/reference", `${name}.md`);
 export const readPage = (name: string): string => readFileSync(pagePath(name), "utf8");
 
 const readChart = (pattern: string): string =>
@@ -40,8 +41,10 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     ["settings", settings],
     ["local-cluster", localClusterBlocks()],
     ["metrics", metrics],
-    ["limits", limitBlocks()],
-    ["labels-and-annotations", serverKeyBlocks()],
+    ["limits", limitBlocks({ internal: false })],
+    ["internal-limits", limitBlocks({ internal: true })],
+    ["labels-and-annotations", requestKeyBlocks()],
+    ["internal-keys", lifetimeBlocks()],
     ["errors", resultBlocks()],
   ]);
   return new Map([...blocks].map(([name, each]) => [name, withBlocks(readPage(name), each)]));

@@ -75,7 +75,7 @@ test("labels and annotations: every key in the sources and the chart is listed o
   const chartKeys = globSync(join(ROOT, "deploy/helm/stadion/templates/*.{yaml,tpl}")).flatMap(
     (file) => readFileSync(file, "utf8").match(/(?<=")stadion\.dev\/[a-z-]+(?=")/g) ?? [],
   );
-  const page = readPage("labels-and-annotations");
+  const page = `${readPage("labels-and-annotations")}\n${readPage("internal-keys")}`;
   const grouped = rowsWith(page, "Keys").flatMap(({ Keys = "" }) => Keys.split(", ").map(plain));
   const described = column(rowsWith(page, "Key"), "Key");
   const internal = [...KEYS.annotations.keys()].filter((key) => !described.includes(key));

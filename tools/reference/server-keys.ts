@@ -14,14 +14,14 @@ function keysWith(test: (rule: KeyRule) => boolean): string {
   return [...new Set(keys)].sort().map(code).join(", ");
 }
 
-export function serverKeyBlocks(): ReadonlyMap<string, string> {
+export function lifetimeBlocks(): ReadonlyMap<string, string> {
   const rows = SCOPES.map((scope) => [
     ENDS[scope],
     keysWith(({ lasts, hidden }) => lasts === scope && hidden !== "always"),
     keysWith(({ lasts, hidden }) => lasts === scope && hidden === "always"),
   ]);
-  return new Map([
-    ["lifetimes", table(["Kept at most until", "Shown by the SDK", "Not shown"], rows)],
-    ["requests", `A request can always set these: ${keysWith(({ setBy }) => setBy === "anyone")}.`],
-  ]);
+  return new Map([["lifetimes", table(["Kept at most until", "Shown by the SDK", "Not shown"], rows)]]);
 }
+
+export const requestKeyBlocks = (): ReadonlyMap<string, string> =>
+  new Map([["requests", `A request can always set these: ${keysWith(({ setBy }) => setBy === "anyone")}.`]]);

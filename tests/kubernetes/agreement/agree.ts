@@ -25,7 +25,7 @@ export const kubeconfigs = (): Kubeconfigs =>
 
 export type Scenario = (session: Session) => Promise<void>;
 
-const documented = readFileSync(join(import.meta.dirname, "../../../docs/differences.md"), "utf8");
+const documented = readFileSync(join(import.meta.dirname, "../../../maintainers/minor-differences.md"), "utf8");
 const prefix = `t${process.pid.toString(36)}`;
 /** The real API server first. */
 export type Both = readonly [kubernetes: ApiServer, embedded: ApiServer];
@@ -69,7 +69,7 @@ async function onBoth(
 
 /**
  * Defines a test that both servers return the same statuses, messages, warnings and objects for a scenario. A
- * documented difference must still occur, and its ID must be an anchor in `docs/differences.md`. `both` is called when
+ * documented difference must still occur, and its ID must be an anchor in `maintainers/minor-differences.md`. `both` is called when
  * the test runs.
  */
 export function agree(name: string, scenario: Scenario, both: () => Both = shared): void {
@@ -81,7 +81,7 @@ export function agree(name: string, scenario: Scenario, both: () => Both = share
       const differing = differences(answer as JsonValue, embedded[position]?.answer, `${position}: ${what}`);
       if (differenceId === undefined) return differing;
       if (!documented.includes(`<a id="${differenceId}">`))
-        return [`${what}: docs/differences.md has no anchor "${differenceId}"`];
+        return [`${what}: maintainers/minor-differences.md has no anchor "${differenceId}"`];
       return differing.length > 0 ? [] : [`${what}: "${differenceId}" is no longer a difference`];
     });
     // The embedded server follows one version, down to the wording of its errors.

@@ -6,7 +6,7 @@ import { normalised, withoutEmpty, withoutMessages } from "./normalise.ts";
 export interface Note {
   readonly what: string;
   readonly answer: JsonValue;
-  /** The anchor in `docs/differences.md` of the difference that is expected here. */
+  /** The anchor in `maintainers/minor-differences.md` of the difference that is expected here. */
   readonly differenceId?: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Service accounts with the permissions in `docs/reference/permissions.md`, and a check of their programs' requests
+ * Service accounts with the permissions in `maintainers/rbac-rules.md`, and a check of their programs' requests
  * against them.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -26,7 +26,7 @@ const codes = (cell: string): readonly string[] => [...cell.matchAll(/`([^`]+)`/
 
 /** The permissions that the page lists for a program. */
 export function permissionsOf(program: Program): readonly Permission[] {
-  const page = readFileSync(join(ROOT, "docs", "reference", "permissions.md"), "utf8");
+  const page = readFileSync(join(ROOT, "maintainers", "rbac-rules.md"), "utf8");
   return rowsWith(page, "Verbs")
     .filter(({ Program = "" }) => plain(Program) === program)
     .map((row) => ({

@@ -47,8 +47,6 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["`latencies[].player`", size(request.MAX_PLAYER_BYTES)],
     ["`latencies[].region`", `${count(placement.MAX_REGION_LENGTH)} characters`],
     ["`maxLatencyMs`", count(request.MAX_LATENCY_MS)],
-    ["An explanation", `Stops after ${count(request.MAX_EXPLAIN_TESTS)} tests of a server against a condition`],
-    ["Reported mistakes", `The first ${count(mistakes.MAX_MISTAKES)}`],
   ],
   allocator: [
     [
@@ -67,40 +65,20 @@ export const ALLOCATION_LIMITS: LimitTables = {
       "New idempotency keys per namespace",
       `${count(request.MAX_KEYS)} at once, then as many every ${time(request.KEY_RETENTION_MS)}`,
     ],
-    ["Requests in one merged write", `${count(batch.MAX_MERGED)}; the rest go into later writes`],
-    [
-      "Concurrent gRPC calls per connection",
-      `${count(session.SESSION_OPTIONS.settings.maxConcurrentStreams)}; the client queues the rest`,
-    ],
-    ["Partly received gRPC requests, in all", size(grpcHandler.MAX_INCOMPLETE_BYTES)],
-    [
-      "gRPC error",
-      `Truncated to ${size(grpcRoute.MAX_MESSAGE_BYTES)}, with ${size(grpcRoute.MAX_DETAIL_BYTES)} of details`,
-    ],
     ["Namespaces per token", count(token.MAX_TOKEN_NAMESPACES)],
     [
       "Connection without valid credentials",
       `Closed after ${time(peer.UNAUTHENTICATED_MS)} or ${count(peer.MAX_REJECTED_REQUESTS)} requests`,
     ],
-    ["Certificate names in metrics", `${count(access.MAX_CERTIFICATE_LABELS)}; the rest count as "other"`],
-    ["Response from another cluster", size(remote.MAX_RESPONSE_BYTES)],
     [
       "Probed endpoints of other clusters",
       `${count(probes.MAX_PROBED_ENDPOINTS)} in all, and the first ${count(probes.MAX_PROBED_ENDPOINTS_PER_POLICY)} of each policy`,
-    ],
-    [
-      "Batch sent to the processor",
-      `${size(protocol.MAX_BATCH_BYTES)}, ${count(processor.MAX_BATCH_REQUESTS)} requests`,
     ],
   ],
   matches: [
     ["REST request body", size(matchRoutes.MAX_BODY_BYTES)],
     ["A call's duration, except for a join", time(pages.MAX_CALL_MS)],
     ["A join's `players`, as JSON", size(request.MAX_HELD_BYTES)],
-    [
-      "Joins in progress in a replica",
-      `${count(request.MAX_WAITING_REQUESTS)}, of which one fleet can have four fifths`,
-    ],
     ["Time that joins add to a claim timeout", time(request.MAX_CLAIM_EXTENSION_MS)],
     ["`labels`", count(matchRequest.MAX_LABELS)],
     ["`pageSize`", count(pages.MAX_PAGE_SIZE)],
@@ -112,14 +90,9 @@ export const ALLOCATION_LIMITS: LimitTables = {
       `About ${count(matchIndex.MAX_ENDED_KEYS / 2)}, for up to ${time(matchIndex.ENDED_MS)}`,
     ],
     [
-      "Ended matches without a stored UID that it also remembers",
-      `${count(matchIndex.MAX_PLAIN_ENDS)}, for up to ${time(matchIndex.ENDED_MS)}`,
-    ],
-    [
       "Match IDs that a shared server remembers",
       `The first, and as many recent ones as fit in ${count(matchIds.MAX_HOSTED_LENGTH)} characters`,
     ],
-    ["Matches whose endpoint a client remembers", `The last ${count(client.MAX_MATCHES)}`],
   ],
   trust: [
     [
@@ -138,5 +111,34 @@ export const ALLOCATION_LIMITS: LimitTables = {
       `The names of all certificates, when adding a namespace whose own names exceed ${size(trust.LARGE_NAMESPACE.aboveBytes)}`,
       size(trust.LARGE_NAMESPACE.maxNamesBytes),
     ],
+  ],
+  "allocator internals": [
+    ["An explanation", `Stops after ${count(request.MAX_EXPLAIN_TESTS)} tests of a server against a condition`],
+    ["Reported mistakes", `The first ${count(mistakes.MAX_MISTAKES)}`],
+    ["Requests in one merged write", `${count(batch.MAX_MERGED)}; the rest go into later writes`],
+    [
+      "Concurrent gRPC calls per connection",
+      `${count(session.SESSION_OPTIONS.settings.maxConcurrentStreams)}; the client queues the rest`,
+    ],
+    ["Partly received gRPC requests, in all", size(grpcHandler.MAX_INCOMPLETE_BYTES)],
+    [
+      "gRPC error",
+      `Truncated to ${size(grpcRoute.MAX_MESSAGE_BYTES)}, with ${size(grpcRoute.MAX_DETAIL_BYTES)} of details`,
+    ],
+    ["Certificate names in metrics", `${count(access.MAX_CERTIFICATE_LABELS)}; the rest count as "other"`],
+    ["Response from another cluster", size(remote.MAX_RESPONSE_BYTES)],
+    [
+      "Batch sent to the processor",
+      `${size(protocol.MAX_BATCH_BYTES)}, ${count(processor.MAX_BATCH_REQUESTS)} requests`,
+    ],
+    [
+      "Joins in progress in a replica",
+      `${count(request.MAX_WAITING_REQUESTS)}, of which one fleet can have four fifths`,
+    ],
+    [
+      "Ended matches without a stored UID that it also remembers",
+      `${count(matchIndex.MAX_PLAIN_ENDS)}, for up to ${time(matchIndex.ENDED_MS)}`,
+    ],
+    ["Matches whose endpoint a client remembers", `The last ${count(client.MAX_MATCHES)}`],
   ],
 };

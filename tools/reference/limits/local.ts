@@ -49,15 +49,6 @@ export const LOCAL_LIMITS: LimitTables = {
     ["API request body", size(body.MAX_BODY_BYTES)],
     ["Stored object", `${size(objects.MAX_OBJECT_BYTES)}, with ${size(object.ANNOTATIONS_MAX_BYTES)} of annotations`],
     ["ConfigMap or Secret data", size(config.MAX_DATA_BYTES)],
-    [
-      "JSON Patch",
-      `${count(patch.JSON_PATCH_MAX_OPERATIONS)} operations, which copy at most ${size(patch.COPY_LIMIT)}`,
-    ],
-    ["Strategic merge patch", `${count(merge.MAX_SAME_KEY)} items of one list with the same merge key`],
-    [
-      "Field ownership in server-side apply",
-      `Tracked to ${count(fieldSet.MAX_PATH_STEPS)} levels, or paths of ${count(fieldSet.MAX_PATH_CHARS)} characters`,
-    ],
     ["Game servers and other Pods", `${count(node.MAX_PODS)}. Further ones wait, with "Too many pods".`],
     ["Path of the data folder, except on Windows", size(folder.MAX_PATH_BYTES)],
     ["Backup", `${size(archive.MAX_BYTES)}, ${count(archive.MAX_FILES)} files`],
@@ -80,20 +71,8 @@ export const LOCAL_LIMITS: LimitTables = {
   cli: [
     ["Manifest file", size(manifests.MAX_FILE_BYTES)],
     ["Kubeconfig, or the file of `sdk-server --local`", size(input.MAX_CONFIG_BYTES)],
-    ["Errors shown per object", count(problems.MAX_PROBLEMS)],
     ["`logs --follow`", `${count(logs.MAX_FOLLOWED)} servers at a time`],
     ["`--ready-on-log`", `Searches the first ${count(line.MAX_LINE_CHARS)} characters of a line`],
-    [
-      "Files that `run` compares by content",
-      `${size(builds.MAX_HASHED_BYTES)} in all; the rest by size and modification time`,
-    ],
-    [
-      "Kinds of request that a replica reports to `status`",
-      `${count(groups.MAX_GROUPS.withSelectors)} with their selectors, and ${count(groups.MAX_GROUPS.withName)} with their fleet's name (${count(groups.MAX_GROUPS.withServedFleet)} for served requests). The rest are only counted.`,
-    ],
-    ["Change cause that `run` records", `Truncated to ${count(apply.MAX_CAUSE_LENGTH)} characters`],
-    ["Findings that `migrate check` shows as text", `${count(report.MAX_PRINTED_FINDINGS)} per check`],
-    ["Shell completion", `${count(names.MAX_NAMES)} names, ${time(names.TIMEOUT_MS)}`],
   ],
   simulator: [
     [
@@ -120,5 +99,28 @@ export const LOCAL_LIMITS: LimitTables = {
       `The ${count(cache.MAX_NAMESPACE_CACHES)} most recently viewed`,
     ],
     ["Request body", size(dashboard.MAX_BODY_BYTES)],
+  ],
+  "local internals": [
+    [
+      "JSON Patch",
+      `${count(patch.JSON_PATCH_MAX_OPERATIONS)} operations, which copy at most ${size(patch.COPY_LIMIT)}`,
+    ],
+    ["Strategic merge patch", `${count(merge.MAX_SAME_KEY)} items of one list with the same merge key`],
+    [
+      "Field ownership in server-side apply",
+      `Tracked to ${count(fieldSet.MAX_PATH_STEPS)} levels, or paths of ${count(fieldSet.MAX_PATH_CHARS)} characters`,
+    ],
+    ["Errors shown per object", count(problems.MAX_PROBLEMS)],
+    [
+      "Files that `run` compares by content",
+      `${size(builds.MAX_HASHED_BYTES)} in all; the rest by size and modification time`,
+    ],
+    [
+      "Kinds of request that a replica reports to `status`",
+      `${count(groups.MAX_GROUPS.withSelectors)} with their selectors, and ${count(groups.MAX_GROUPS.withName)} with their fleet's name (${count(groups.MAX_GROUPS.withServedFleet)} for served requests). The rest are only counted.`,
+    ],
+    ["Change cause that `run` records", `Truncated to ${count(apply.MAX_CAUSE_LENGTH)} characters`],
+    ["Findings that `migrate check` shows as text", `${count(report.MAX_PRINTED_FINDINGS)} per check`],
+    ["Shell completion", `${count(names.MAX_NAMES)} names, ${time(names.TIMEOUT_MS)}`],
   ],
 };

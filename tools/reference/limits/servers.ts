@@ -53,15 +53,7 @@ export const SERVER_LIMITS: LimitTables = {
       `${size(frame.MAX_BYTES)} on gRPC, ${size(rest.MESSAGE_LIMIT)} on REST, ${size(webSocket.MAX_INBOUND_BYTES)} inbound on a WebSocket`,
     ],
     ...sizeLimit.LIMITS.map(({ of, maxBytes }) => [`A server's ${of}`, size(maxBytes)] as const),
-    ["Incomplete requests per port", size(partial.MAX_HELD_BYTES)],
-    ["Connections per port", `${count(listener.MAX_CONNECTIONS)}; idle ones are then closed`],
-    [
-      "Concurrent gRPC calls per connection",
-      `${count(session.SESSION_OPTIONS.settings.maxConcurrentStreams)}; ${count(endpoints.MAX_CONCURRENT_CALLS)} on the node SDK server`,
-    ],
-    ["Deleted list values that it remembers for seats", `The last ${count(departures.LIMIT)}`],
     ["Writes that skip the pause during a drain", `${count(queue.URGENT_WRITES_PER_MINUTE)} a minute`],
-    ["The sidecar's JavaScript heap", `${SIDECAR_HEAP_MIB} MiB`],
     ["Node SDK server: connections per game", `${count(node["max-connections"].default)} by default`],
     [
       "Node SDK server: calls per game",
@@ -92,10 +84,6 @@ export const SERVER_LIMITS: LimitTables = {
       `${count(retention.RECORD_LIMITS.other.perFleet)} per fleet, ${count(retention.RECORD_LIMITS.other.total)} in all`,
     ],
     ["A record's age", time(retention.MAX_RECORD_AGE_MS)],
-    [
-      "A record's content",
-      `${size(ending.MAX_OUTPUT_BYTES)} of output, ${size(ending.MAX_LABELS_LENGTH)} of labels, a message of ${count(ending.MAX_MESSAGE_LENGTH)} characters`,
-    ],
     ["New records", rate(keeper.CREATION_RATE)],
     ["New records per fleet, outside matches", rate(keeper.CRASH_LOOP_RATE)],
     ["Records of failed stops, per fleet", rate(stops.REPORT_RATE)],
@@ -105,5 +93,19 @@ export const SERVER_LIMITS: LimitTables = {
     ["Events per object and reason (`object`). A GameServer's Normal events count together.", rate(series.RATE)],
     ["A component's unwritten events (`queue`)", count(recorder.MAX_WAITING)],
     ["A program's unwritten log lines", `About ${size(logOutput.MAX_BACKLOG)}`],
+  ],
+  "sdk internals": [
+    ["Incomplete requests per port", size(partial.MAX_HELD_BYTES)],
+    ["Connections per port", `${count(listener.MAX_CONNECTIONS)}; idle ones are then closed`],
+    [
+      "Concurrent gRPC calls per connection",
+      `${count(session.SESSION_OPTIONS.settings.maxConcurrentStreams)}; ${count(endpoints.MAX_CONCURRENT_CALLS)} on the node SDK server`,
+    ],
+    ["Deleted list values that it remembers for seats", `The last ${count(departures.LIMIT)}`],
+    ["The sidecar's JavaScript heap", `${SIDECAR_HEAP_MIB} MiB`],
+    [
+      "A record's content",
+      `${size(ending.MAX_OUTPUT_BYTES)} of output, ${size(ending.MAX_LABELS_LENGTH)} of labels, a message of ${count(ending.MAX_MESSAGE_LENGTH)} characters`,
+    ],
   ],
 };

@@ -1,4 +1,4 @@
-{{- /* docs/reference/permissions.md gives the reason for each rule. */}}
+{{- /* maintainers/rbac-rules.md gives the reason for each rule. */}}
 {{- $agones := .Values.agones }}
 {{- $controller := $agones.serviceaccount.controller.name }}
 {{- $allocator := $agones.serviceaccount.allocator.name }}
