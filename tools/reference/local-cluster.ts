@@ -1,4 +1,4 @@
-/** The tables of docs/reference/local-cluster.md. */
+/** The tables of maintainers/internal-local-fields.md. */
 import { INERT_KINDS } from "#api/core/inert-kinds.ts";
 import { CONTAINER_FIELDS, type FieldRule, LAUNCH_FIELDS, POD_FIELDS } from "#local/manifest-support/field-table.ts";
 import { code, table } from "./markdown.ts";
@@ -14,7 +14,7 @@ function fieldTables(rules: readonly FieldRule[]): string {
     const own = rules.filter(({ support }) => support === level);
     const rows = [...Map.groupBy(own, ({ note }) => note)].map(([note, all]) => [
       all.flatMap(({ fields }) => fields.map(code)).join(", "),
-      note,
+      note.replaceAll("](#", "](../docs/reference/local-cluster.md#"),
     ]);
     return rows.length === 0 ? [] : [table([heading, "Notes"], rows)];
   });

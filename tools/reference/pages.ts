@@ -39,7 +39,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   ]);
   const blocks = new Map([
     ["settings", settings],
-    ["local-cluster", localClusterBlocks()],
+    ["internal-local-fields", localClusterBlocks()],
     ["metrics", metrics],
     ["limits", limitBlocks({ internal: false })],
     ["internal-limits", limitBlocks({ internal: true })],
