@@ -1,9 +1,12 @@
-import { readFileSync } from "node:fs";
+import { cpSync, readFileSync } from "node:fs";
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { JsonObject } from "#api/meta/json.ts";
 import { checkChartValues } from "#operations/chart-values/check.ts";
+import { SAMPLED_RELEASES, unpackSample } from "#tests/system/stored-data/samples.ts";
 import { CHART } from "../../../tools/chart/files.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { run } from "../pod-cluster/commands.ts";
@@ -112,10 +115,12 @@ test.each(INVALID)("checkChartValues also refuses %s", (setting) => {
   expect(refused.map(({ path }) => path.replace(/\.\d+$/, ""))).toEqual([setting.slice(0, setting.indexOf("="))]);
 });
 
-test("renders without the values that the first chart lacked, as `helm upgrade --reuse-values` does", async () => {
-  expect(
-    await render(["stadion.recordOutput=null", "stadion.clearManagedFields=null", "stadion.nodes=null"]),
-  ).toHaveProperty(["Deployment/agones-controller"]);
+test.for(SAMPLED_RELEASES)("renders with the values of %s, as `helm upgrade --reuse-values` does", async (version) => {
+  await using chart = await mkdtempDisposable(join(tmpdir(), "stadion-chart-"));
+  cpSync(CHART, chart.path, { recursive: true });
+  unpackSample(version, chart.path, "values.yaml");
+  const flags = ["--is-upgrade", "--set=agones.crds.install=false,stadion.certificates.provider=job"];
+  expect(await run([tool("helm"), "template", "games", chart.path, ...flags])).toContain("name: agones-controller");
 });
 
 test("the chart and checkChartValues refuse an affinity together with dedicated nodes", async () => {
