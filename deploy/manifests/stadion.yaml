@@ -1125,8 +1125,6 @@ spec:
               value: "4"
             - name: MAX_WAITING_OUTSIDE_GKE
               value: "20"
-            - name: MAX_WAITING_WITH_PRIORITY_LEVEL
-              value: "50"
             - name: MIN_REQUEST_LIMIT
               value: "66"
             - name: NUM_WORKERS

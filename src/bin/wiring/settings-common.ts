@@ -46,11 +46,6 @@ export const apiWaitSettings = {
     min: 0,
     help: "raises --max-waiting-allocations to this number if the cluster is not GKE",
   }),
-  "max-waiting-with-priority-level": integer({
-    default: 0,
-    min: 0,
-    help: "raises --max-waiting-allocations to this number if the cluster is not GKE, and allocations have their own priority level",
-  }),
 };
 
 /** For the programs that allocate. */

@@ -9,7 +9,7 @@ const flowControlIn = (objects: Objects): string[] =>
   Object.keys(objects).filter((key) => /^(FlowSchema|PriorityLevelConfiguration)\//.test(key));
 const flowControlOf = async (...settings: string[]): Promise<string[]> => flowControlIn(await render(settings));
 
-/** The fixed limit, and then those that depend on the cluster. */
+/** The fixed limit, and then the one that depends on the cluster. */
 function waitingPerReplica(objects: Objects): string | undefined {
   const { spec } = objects["Deployment/agones-extensions"] as unknown as { spec: { template: Pod } };
   return spec.template.spec.containers[0]?.env
@@ -20,7 +20,7 @@ function waitingPerReplica(objects: Objects): string | undefined {
 
 test.each([
   ["a known cluster", [KNOWN_CLUSTER], 9, "50"],
-  ["an unknown cluster", [], 0, "4,20,50"],
+  ["an unknown cluster", [], 0, "4,20"],
   ["an unknown cluster, without levels", ["--set=stadion.flowControl.enabled=false"], 0, "4,20"],
   ["an unknown cluster, on request", ["--set=stadion.flowControl.enabled=true"], 9, "50"],
   ["an unknown cluster, with a larger level", ["--set=stadion.flowControl.allocationShares=120"], 9, "50"],

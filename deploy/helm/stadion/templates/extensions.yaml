@@ -39,9 +39,6 @@ env:
   {{- with $flowControl.waitingOutsideGke }}
   MAX_WAITING_OUTSIDE_GKE: {{ div . $replicas }}
   {{- end }}
-  {{- with $flowControl.waitingWithLevel }}
-  MAX_WAITING_WITH_PRIORITY_LEVEL: {{ div . $replicas }}
-  {{- end }}
 {{- end }}
 
 {{- $values := .Values.agones.extensions }}

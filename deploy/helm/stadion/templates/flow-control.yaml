@@ -26,15 +26,13 @@ a burst takes all that it can borrow only if other levels are busy, or with --en
 {{- /* Such values rely on the priority levels. Without them, that many waiting allocations can take the controller's slots. */}}
 {{- $needsLevels := or (ne (int $values.allocationShares) 60) (gt (int $values.waitingAllocations) 40) }}
 {{- $wanted := or (not $mayBeGke) (and $needsLevels (not $isGke)) }}
-{{- $mayHaveLevels := and .Values.agones.rbacEnabled (kindIs "string" $values.enabled) }}
 {{- /* An installer who may not create roles is unlikely to have rights for these kinds. */}}
 {{- if not (kindIs "bool" $values.enabled) }}{{ $_ := set $values "enabled" (and .Values.agones.rbacEnabled $wanted) }}{{ end }}
 {{- if kindIs "string" $values.waitingAllocations }}
   {{- $_ := set $values "waitingAllocations" (ternary 100 (ternary 8 40 $mayBeGke) $values.enabled) }}
-  {{- /* The extensions find out what Helm cannot: whether this is GKE, and whether an earlier release has left its levels. */}}
+  {{- /* The extensions find out what Helm cannot: whether this is GKE. */}}
   {{- if and $mayBeGke (not $isGke) (not $values.enabled) }}
     {{- $_ := set $values "waitingOutsideGke" 40 }}
-    {{- if $mayHaveLevels }}{{ $_ := set $values "waitingWithLevel" 100 }}{{ end }}
   {{- end }}
 {{- end }}
 {{- toJson $values }}
