@@ -103,7 +103,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 // If that fails, a confirmation keeps them all.
 func (c *call) reportDelivery(ctx context.Context, body *responseBody, e *endpoint) {
 	c.resolve(e)
-	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.has("current-server") {
+	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.hasKeys() {
 		return
 	}
 	annotations := body.Metadata.Annotations
@@ -273,9 +273,6 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 				c.endWait(e)
 			}
 			return nil, err
-		case err.is(ErrInvalidRequest) && excludes && !e.has("exclude") && c.remaining() > 0:
-			// During an upgrade, an older replica behind the same URL refuses excludeServers.
-			continue
 		case !err.is(ErrOutcomeUnknown) || isCanceled(ctx):
 			return nil, err
 		case !hasKeys || (c.load > 0 && c.remaining() < minLoad):

@@ -99,9 +99,6 @@ func (b *responseBody) runningGeneration() int {
 
 // lookUp returns nil if the cluster does not say.
 func lookUp(ctx context.Context, e *endpoint, match []byte, limit time.Duration) *responseBody {
-	if e.hasKeys() && !e.has("current-server") {
-		return nil
-	}
 	started := time.Now()
 	if pause := e.lookupPause.Load(); pause != nil && (started.Before(pause.until) || e.isDown()) {
 		return nil

@@ -311,7 +311,7 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 			return nil, refusal
 		}
 	}
-	if q.withGeneration != nil && e.has("current-server") {
+	if q.withGeneration != nil {
 		q.body = q.withGeneration
 	}
 	r, failure := e.send(ctx, q.body, "/matches/"+q.method, "", time.Until(end))

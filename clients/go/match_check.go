@@ -153,7 +153,7 @@ func (m *matchCheck) get(ctx context.Context, matchUID string) {
 		m.reportMatch(err, matchUID)
 	case err != nil:
 		m.report(err, m.name())
-	// Without an outcome, the end is not final yet, or comes from an older allocator.
+	// Without an outcome, the end is not final yet.
 	case a.State == "Ended" && a.Outcome != "":
 		m.onEnd(matchUID, a.responseBody)
 	}

@@ -87,7 +87,7 @@ func (c *Client) clusters() (clusters [][]*endpoint) {
 
 func (c *Client) listQuestion(filter MatchFilter, pageToken string, cluster []*endpoint) question {
 	filter.Namespace = cmp.Or(filter.Namespace, c.namespace)
-	// An older allocator refuses the field, even if it filters nothing.
+	// Without free seats, there is no filter to send.
 	if filter.FreeSeats == 0 {
 		filter.List = ""
 	}

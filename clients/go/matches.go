@@ -39,7 +39,7 @@ type Match struct {
 	Shared, Draining   bool
 	StartedAt, EndedAt time.Time
 	EndReason, EndedBy string
-	// Outcome is empty unless the match has ended. Stadion 0.8.0 and earlier give none.
+	// Outcome is empty unless the match has ended.
 	Outcome Outcome
 	// EndCause is like EndReason, but finer, such as "Crashed".
 	EndCause string

@@ -18,7 +18,7 @@ const (
 	regionLabel = "topology.kubernetes.io/region"
 	matchLabel  = "match"
 	nameLabel   = "agones.dev/sdk-name"
-	// The allocator reads unreachable as a failed ping, and Stadion 0.3.0 accepts no more.
+	// The allocator reads unreachable as a failed ping.
 	unreachable = time.Minute
 )
 

@@ -52,9 +52,9 @@ func (c *Client) WaitForStop(ctx context.Context, name MatchName) (*Match, error
 	}
 }
 
-// stopResult is never empty for a match that has an outcome, or whose allocator is too old to give one.
+// stopResult is never empty for a match that has an outcome. An allocator of 0.11.0 gives none.
 func (b *responseBody) stopResult() StopResult {
-	if b.StopResult == "" && (b.Outcome != "" || (b.State == "Ended" && b.EndCause == "")) {
+	if b.StopResult == "" && b.Outcome != "" {
 		return StopUnknown
 	}
 	return b.StopResult

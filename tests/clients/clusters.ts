@@ -96,7 +96,7 @@ export class Cluster {
 
   /** Starts an allocator service behind a proxy. */
   async endpoint(
-    settings: Partial<Pick<FaultProxy, "isAgones" | "is030" | "is080" | "isSilent">> = {},
+    settings: Partial<Pick<FaultProxy, "isAgones" | "lacks" | "isSilent">> = {},
     options: Partial<AllocatorServiceOptions> = {},
   ): Promise<FaultProxy> {
     const proxy = Object.assign(new FaultProxy(await this.serve(options)), settings);

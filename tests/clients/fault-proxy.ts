@@ -24,8 +24,6 @@ interface Post {
 
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
-const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load", "parameters", "current-server"];
-const FEATURES_AFTER_080 = ["match-join", "match-check"];
 
 /** An allocator's own error. */
 export const refusal = (status: number, reason: string, metadata: object = {}): Fault => ({
@@ -56,10 +54,8 @@ export class FaultProxy {
   isSilent = false;
   /** Hides Stadion's headers and ignores its additions to a request, as Agones does. */
   isAgones = false;
-  /** Hides the later features and refuses `excludeServers` as an unknown field, as Stadion 0.3.0 does. */
-  is030 = false;
-  /** Hides the features of joins and checks, as Stadion 0.8.0 lacks them. */
-  is080 = false;
+  /** Leaves these out of the header Stadion-Features. */
+  lacks: readonly string[] = [];
   /** POST requests are held until this resolves. */
   gate: Promise<void> | undefined;
   /** POST requests to one path are held until its promise resolves. */
@@ -119,7 +115,6 @@ export class FaultProxy {
       this.posts.push({ body: JSON.parse(body), bytes, url, timeoutMs, call, at: performance.now() });
       fault = this.byPath.get(url) ?? this.faults.shift() ?? this.always;
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
-      if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
       await (this.pathGates.get(url) ?? this.gate);
     } else if (method === "POST") await (this.lookupDelayMs ? sleep(this.lookupDelayMs) : this.lookupGate);
     if (this.isSilent) return;
@@ -140,11 +135,10 @@ export class FaultProxy {
     if (fault === "unanswered") return;
     const { connection: _connection, ...replyHeaders } = reply.headers;
     if (this.isAgones) for (const name of STADION_HEADERS) delete replyHeaders[name];
-    const hidden = [...(this.is030 ? FEATURES_AFTER_030 : []), ...FEATURES_AFTER_080];
-    if (this.is030 || this.is080)
+    if (this.lacks.length > 0)
       replyHeaders["stadion-features"] = String(replyHeaders["stadion-features"])
         .split(",")
-        .filter((feature) => !hidden.includes(feature.trim()))
+        .filter((feature) => !this.lacks.includes(feature.trim()))
         .join(",");
     response.writeHead(reply.statusCode ?? 502, replyHeaders).end(replyBody);
   }

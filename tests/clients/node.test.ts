@@ -62,7 +62,7 @@ test("a call that names a match does not wait for a cluster in a long outage", a
 
 test("a loop of ends fails once every URL has lacked the call for five minutes", { tags: "slow" }, async () => {
   const cluster = await Cluster.open("a");
-  const client = new AllocatorClient({ url: (await cluster.endpoint({ is080: true })).url });
+  const client = new AllocatorClient({ url: (await cluster.endpoint({ lacks: ["match-check"] })).url });
   onTestFinished(() => client.close());
   const result = await client.allocate({ fleet: "arena" });
   const now = performance.now.bind(performance);

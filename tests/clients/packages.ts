@@ -6,7 +6,6 @@ import {
   checkCsharpFormat,
   DOTNET,
   DOTNET_ENV,
-  msbuild,
   packNuget,
 } from "#tests/conformance/toolchains/dotnet.ts";
 import { type Command, ROOT, type Workspace } from "#tests/conformance/workspace.ts";
@@ -98,14 +97,6 @@ export const SNIPPETS: Readonly<Record<string, ClientPackage>> = {
       await w.run(["javac", "-Xlint:all", "-Werror", "-d", w.path("classes"), ...sources], { cwd: ROOT });
       return ["java", "-XX:TieredStopAtLevel=1", "-cp", w.path("classes"), "Main"];
     },
-  },
-  "snippet-csharp": {
-    async build(w) {
-      w.copy("clients/snippets", "snippets");
-      await msbuild(w, "build", w.copy(`${DRIVERS}/csharp-snippet`, "consumer"), "--output", w.path("bin"));
-      return [DOTNET, w.path("bin/Driver.dll")];
-    },
-    checks: { format: (w) => checkCsharpFormat(w, "clients/snippets") },
   },
 };
 

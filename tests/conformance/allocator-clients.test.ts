@@ -6,7 +6,6 @@ import { testClient } from "#tests/clients/scenarios.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { AllocatorClient } from "../../clients/node/src/index.ts";
 import { isSelected } from "./sdk.ts";
-import { DOTNET_ENV } from "./toolchains/dotnet.ts";
 import { BUILD_TIMEOUT_MS, type Command, Workspace } from "./workspace.ts";
 
 for (const [id, { build }] of Object.entries(PACKAGES))
@@ -35,7 +34,7 @@ for (const [id, { build }] of Object.entries(SNIPPETS))
     }, BUILD_TIMEOUT_MS);
     const allocate = (url: string, token: string, { matchId = "eu:17/a", fields = {}, seconds = 30 } = {}) => {
       const request = JSON.stringify({ namespace: "default", ...fields });
-      return workspace.run([...driver, url, token, matchId, request, String(seconds)], { env: DOTNET_ENV });
+      return workspace.run([...driver, url, token, matchId, request, String(seconds)]);
     };
 
     test("a lost response takes one server, and a match whose server has ended gets another", async () => {
@@ -54,8 +53,7 @@ for (const [id, { build }] of Object.entries(SNIPPETS))
       expect(await allocate(endpoint.url, token, { matchId: "other" })).toBe("NO_SERVER");
     });
 
-    // The C# snippet keeps the keys that it has always sent.
-    test.runIf(id === "snippet-java")("a match has the same server and replacement as with a client", async () => {
+    test("a match has the same server and replacement as with a client", async () => {
       const cluster = await Cluster.open("a", "b", "c", "d");
       const url = await cluster.serve();
       const client = new AllocatorClient({ url });
@@ -73,7 +71,7 @@ for (const [id, { build }] of Object.entries(SNIPPETS))
       }
     });
 
-    test.runIf(id === "snippet-java")("each call for a world has a key of its own", async () => {
+    test("each call for a world has a key of its own", async () => {
       const endpoint = await (await Cluster.open("a", "b")).endpoint();
       const enter = async () => JSON.parse(await allocate(endpoint.url, "t", { fields: { exclusiveKey: "w" } }));
       endpoint.faults.push("lost");

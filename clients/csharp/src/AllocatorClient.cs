@@ -228,7 +228,7 @@ public sealed class AllocatorClient : IDisposable
     private static JsonObject ListFilter(ListMatchesRequest request, string @namespace, string? pageToken)
     {
         CheckNames(("Namespace", @namespace), ("Fleet", request.Fleet), ("Region", request.Region), ("List", request.List));
-        // An older allocator refuses these fields, even if they filter nothing.
+        // Without free seats, there is no filter to send.
         var (freeSeats, list) = request.FreeSeats == 0 ? (null, null) : ((int?)request.FreeSeats, request.List);
         return Json.Object(
             ("namespace", @namespace), ("fleet", request.Fleet), ("region", request.Region), ("labels", Json.ToNode(Plan.KeepingNames(request.Labels))),

@@ -93,9 +93,9 @@ internal sealed record Body
         Outcome = Enum.TryParse<MatchOutcome>(Outcome, out var outcome) ? outcome : null,
         EndCause = EndCause is { Length: > 0 } ? EndCause : EndReason ?? "",
         MatchIdLabels = MatchIdLabels ?? [],
-        // An older allocator gives no result, and may give no outcome or cause either.
+        // An allocator of 0.11.0 gives no result.
         StopResult = Enum.TryParse<StopResult>(StopResult, out var stop) ? stop
-            : Outcome is { Length: > 0 } || (State == MatchState.Ended && EndCause is not { Length: > 0 }) ? Client.StopResult.Unknown : null,
+            : Outcome is { Length: > 0 } ? Client.StopResult.Unknown : null,
         StopFailure = StopFailure ?? "",
         StopExitCode = StopExitCode,
         EndedAtExact = EndedAtExact,

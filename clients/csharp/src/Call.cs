@@ -112,7 +112,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private async Task ReportDeliveryAsync(Body body, Endpoint endpoint)
     {
         Resolve(endpoint);
-        if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.Has("current-server")) return;
+        if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.HasKeys) return;
         var mark = Json.Object(
             ("namespace", JsonNode.Parse(plan.Body)!["namespace"]!.DeepClone()),
             ("matchId", body.Metadata?.Annotations?.GetValueOrDefault("match")),
@@ -241,9 +241,6 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
                     if (hasRepeated || elapsedMs > waitMs + (limitMs - waitMs) / 2 || RemainingMs <= 0)
                         return plan.IsDryRun ? new UnavailableException(error.Message) : error;
                     hasRepeated = true;
-                    continue;
-                // During an upgrade, an older replica behind the same URL refuses excludeServers.
-                case InvalidRequestException when plan.Replaces.Count > 0 && canExclude && !endpoint.CanExclude && RemainingMs > 0:
                     continue;
                 default:
                     return outcome;

@@ -63,7 +63,6 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>Null if the cluster does not say.</summary>
     private async Task<Body?> LookUpAsync(Endpoint endpoint)
     {
-        if (endpoint.HasKeys && !endpoint.Has("current-server")) return null;
         var started = Clock.NowMs;
         if (endpoint.LookupPause is { } pause && (started < pause.Until || endpoint.IsDown)) return null;
         double ElapsedMs() => Clock.NowMs - started;

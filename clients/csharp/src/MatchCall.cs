@@ -210,7 +210,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             && (await endpoint.ProbeAsync(end - Clock.NowMs, context.Cancellation).ConfigureAwait(false) ?? Refusal()) is { } unusable)
             return unusable;
         var fields = request.DeepClone();
-        if (current?.Generation > 0 && endpoint.Has("current-server")) (fields["generation"], fields["nonce"]) = (current.Generation, current.Nonce ?? "");
+        if (current?.Generation > 0) (fields["generation"], fields["nonce"]) = (current.Generation, current.Nonce ?? "");
         var json = fields.ToJsonString();
         for (var isRepeat = false; ; isRepeat = true)
         {

@@ -89,7 +89,7 @@ internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<s
         {
             var request = Json.Object(("gameServerName", group.Results[matchUid][0].Name), ("matchUid", matchUid));
             var match = await CallAsync("get", request, homes).ConfigureAwait(false);
-            // Without an outcome, the end is not final yet, or comes from an older allocator.
+            // Without an outcome, the end is not final yet.
             if (match is { State: MatchState.Ended, Outcome.Length: > 0 }) onEnd(matchUid, match);
         }
         catch (MatchNotFoundException)

@@ -14,7 +14,7 @@ internal sealed record Plan
     private const string MatchLabel = "match";
     private const string NameLabel = "agones.dev/sdk-name";
     private const string WorldLabel = "stadion.dev/exclusive-key";
-    /// <summary>The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.</summary>
+    /// <summary>The allocator reads this as a failed ping.</summary>
     private const double UnreachableMs = 60_000;
 
     public Plan(AllocateRequest request, string defaultNamespace)

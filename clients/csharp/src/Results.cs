@@ -54,7 +54,7 @@ public sealed record Allocation : MatchServer
 
     internal Func<TimeSpan?, CancellationToken, Task>? Confirm { get; init; }
 
-    /// <summary>Like the client's ConfirmAsync, but also works with Stadion 0.3.0. Without a ClaimTimeout, there is nothing to confirm.</summary>
+    /// <summary>Like the client's ConfirmAsync. Without a ClaimTimeout, there is nothing to confirm.</summary>
     /// <exception cref="InvalidRequestException">This result was stored and loaded. Pass it to the client's ConfirmAsync.</exception>
     public Task ConfirmAsync(CancellationToken cancellationToken = default) => ConfirmAsync(null, cancellationToken);
 
@@ -85,7 +85,7 @@ public sealed record MatchInfo : MatchServer
     /// <summary>Who ended the match.</summary>
     public string EndedBy { get; init; } = "";
 
-    /// <summary>Null unless the match has ended. Stadion 0.8.0 and earlier give none.</summary>
+    /// <summary>Null unless the match has ended.</summary>
     public MatchOutcome? Outcome { get; init; }
 
     /// <summary>Like EndReason, but finer, such as Crashed.</summary>

@@ -1,6 +1,6 @@
 /**
  * A call's idempotency key. The allocator decides which server a match has, so a new key only tells it to leave a cluster.
- * All other changes are for Agones and for Stadion 0.4.0 or earlier, where the client has to replace a server.
+ * All other changes are for Agones, where the client has to replace a server.
  */
 import { digest, type Plan } from "./request.ts";
 

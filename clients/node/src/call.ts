@@ -193,7 +193,7 @@ export class Call {
   async #reportDelivery({ body: { gameServerName, metadata }, endpoint }: Result): Promise<void> {
     const { isMatch, confirms, names, replaces } = this.#plan;
     this.#resolve(endpoint);
-    if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasGenerations) return;
+    if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasKeys) return;
     const matchUid = metadata?.annotations?.["stadion.dev/match-id"];
     const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: REPLACEMENT * replaces.length + 1 });
     const limitMs = Math.max(1, Math.min(FIRST_ATTEMPT_MS / 2, this.#remainingMs));
@@ -280,7 +280,7 @@ export class Call {
     const { isDryRun, isWorld, confirms, replaces, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };
     for (let hasRepeated = false; ; ) {
-      const { hasKeys, canExclude } = endpoint;
+      const { hasKeys } = endpoint;
       const waitSeconds = this.#waitSeconds(endpoint);
       const waitMs = waitSeconds * 1000;
       const heldMs = Math.min(waitMs + MAX_LOADS * loadSeconds * 1000, this.#remainingMs);
@@ -313,10 +313,7 @@ export class Call {
         if (endpoint.canWait && elapsedMs < waitMs / 2) this.#endWait(endpoint);
         return outcome;
       } else if (!(outcome instanceof OutcomeUnknownError)) {
-        // During an upgrade, an older replica behind the same URL refuses `excludeServers`.
-        const isOlder =
-          outcome instanceof InvalidRequestError && replaces.length > 0 && canExclude && !endpoint.canExclude;
-        if (!isOlder || this.#remainingMs <= 0) return outcome;
+        return outcome;
       } else if (!hasKeys) {
         this.#markDown(endpoint, started);
         throw outcome;

@@ -53,10 +53,6 @@ export class Endpoint {
     return this.features.includes("exclude");
   }
 
-  get hasGenerations(): boolean {
-    return this.features.includes("current-server");
-  }
-
   get failedRecently(): boolean {
     return this.isDown && performance.now() - this.#failedAt < RECENT_MS;
   }

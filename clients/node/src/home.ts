@@ -70,7 +70,6 @@ async function lookUp(
   limitMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Body | undefined> {
-  if (endpoint.hasKeys && !endpoint.hasGenerations) return undefined;
   const started = performance.now();
   if (endpoint.lookupPause && (started < endpoint.lookupPause.until || endpoint.isDown)) return undefined;
   const elapsedMs = (): number => performance.now() - started;

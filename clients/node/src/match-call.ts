@@ -307,7 +307,7 @@ export async function ask(
     signal?.throwIfAborted();
     if (error || lacksService()) return error ?? refusal();
   }
-  const fields = generation && endpoint.hasGenerations ? { ...body, generation, nonce } : body;
+  const fields = generation ? { ...body, generation, nonce } : body;
   const exchange = { path: `/matches/${method}`, body: JSON.stringify(fields), signal };
   const send = () => endpoint.send({ ...exchange, limitMs: Math.max(1, end - performance.now()) });
   let outcome = await send();

@@ -125,7 +125,7 @@ export class MatchCheck {
     if (outcome instanceof MatchNotFoundError) this.#onEnd(matchUid, { outcome: "Unknown", endReason: "Unknown" });
     else if (outcome instanceof InvalidRequestError) this.#reportMatch(outcome, matchUid);
     else if (outcome instanceof AllocatorError) this.#report(outcome, namesOf(place));
-    // Without an outcome, the end is not final yet, or comes from an older allocator.
+    // Without an outcome, the end is not final yet.
     else if (outcome.state === "Ended" && outcome.outcome) this.#onEnd(matchUid, outcome as Body);
   }
 

@@ -28,7 +28,7 @@ export function toListRequest(
   const { freeSeats, list, timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest;
   refuseUnknown(unknown, "the request");
   checkNames({ namespace, fleet, region, list });
-  // An older allocator refuses these fields, even if they filter nothing.
+  // Without free seats, there is no filter to send.
   const seats = freeSeats === 0 ? {} : { freeSeats, list };
   return { namespace, fleet, region, labels: keepingNames(labels), includeValues, pageSize, ...seats };
 }
@@ -58,8 +58,8 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     outcome: body.outcome ?? "",
     endCause: body.endCause || (body.endReason ?? ""),
     matchIdLabels: body.matchIdLabels ?? [],
-    // An older allocator gives no result, and may give no outcome or cause either.
-    stopResult: body.stopResult || (body.outcome || (body.state === "Ended" && !body.endCause) ? "Unknown" : ""),
+    // An allocator of 0.11.0 gives no result.
+    stopResult: body.stopResult || (body.outcome ? "Unknown" : ""),
     stopFailure: body.stopFailure ?? "",
     stopExitCode: body.stopExitCode ?? 0,
     endedAtExact: body.endedAtExact ?? false,

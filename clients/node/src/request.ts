@@ -35,7 +35,7 @@ export interface Plan {
 
 export const FLEET_LABEL = "agones.dev/fleet";
 const REGION_LABEL = "topology.kubernetes.io/region";
-/** The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more. */
+/** The allocator reads this as a failed ping. */
 const UNREACHABLE_MS = 60_000;
 const MATCH = "match";
 const WORLD_LABEL = "stadion.dev/exclusive-key";

@@ -215,7 +215,7 @@ export interface Match extends Server {
   readonly endReason: string;
   /** The caller of `endMatch`. */
   readonly endedBy: string;
-  /** Empty unless the match has ended. Stadion 0.8.0 and earlier give none. */
+  /** Empty unless the match has ended. */
   readonly outcome?: Outcome | "";
   /** Like `endReason`, but finer, such as `Crashed`. */
   readonly endCause?: string;
@@ -252,6 +252,6 @@ export interface Allocation extends Omit<Server, Added>, Partial<Pick<Server, Ad
   readonly source?: string;
   /** True if an earlier request made the allocation. */
   readonly replayed: boolean;
-  /** Like the client's `confirm`, but also works with Stadion 0.3.0. Without `claimTimeoutSeconds`, there is nothing to confirm. */
+  /** Like the client's `confirm`. Without `claimTimeoutSeconds`, there is nothing to confirm. */
   confirm(options?: CallOptions): Promise<void>;
 }

@@ -334,14 +334,6 @@ export const CURRENT_SERVER: Scenarios = {
     expect((await client.allocate({ ...CLAIMED, replaces: "us-1" })).name).toBe("us-2");
   },
 
-  async "after a failover to an earlier version, the process's repeat stays there"(open) {
-    const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
-    const [near, far] = [await eu.endpoint(), await us.endpoint({ is030: true })];
-    const client = await open({ url: [near.url, far.url] });
-    near.faults.push("lost", "lost");
-    for (const _ of [1, 2]) expect((await client.allocate(CLAIMED)).name).toBe("us-1");
-  },
-
   async "neither one failed read nor a full match sends players to a leaked server"(open) {
     const { far, client } = await failOver(open);
     for (const fault of [BUSY, NO_UPSTREAM]) {

@@ -13,7 +13,7 @@ import type { Scenarios } from "../scenarios.ts";
 const match = { fleet: "arena", matchId: "m" };
 /** No cluster remembers this match. */
 const FORGOTTEN = { name: "gone", matchUid: "00000000-0000-4000-8000-000000000000/7", matchId: "forgotten" };
-/** One result in the JSON form of each client of 0.8.0. */
+/** One stored result in each client's first JSON form. */
 const STORED: Record<string, object> = JSON.parse(
   readFileSync(new URL("stored-results.json", import.meta.url), "utf8"),
 );
@@ -249,7 +249,7 @@ export const SLOW_ENDS: Scenarios = {
     await hears(loop, "m Failed");
   },
 
-  async "a result that 0.8.0 or another language stored is followed or reported, and never ends early"(open) {
+  async "a result in an earlier form or another language's is followed or reported, and never ends early"(open) {
     const cluster = await Cluster.open("a");
     const client = await open({ url: await cluster.serve() });
     const { endpoint, matchUid = "" } = await client.allocate(match);
@@ -266,16 +266,16 @@ export const SLOW_ENDS: Scenarios = {
       await reports(loop, { kind: "InvalidRequest", message: expect.stringContaining("another language") });
   },
 
-  async "a loop outlasts an allocator that is too old, and goes on after its upgrade"(open) {
+  async "a loop outlasts an allocator without checks, and goes on once it has them"(open) {
     const cluster = await Cluster.open("a");
-    const endpoint = await cluster.endpoint({ is080: true });
+    const endpoint = await cluster.endpoint({ lacks: ["match-check"] });
     const client = await open({ url: endpoint.url });
     const result = await client.allocate(match);
     await cluster.crash("a");
     const loop = client.endedMatches([result, FORGOTTEN]);
     await reports(loop, { kind: "InvalidRequest", reason: "UNSUPPORTED" }, { endpoint: endpoint.url });
     expect(await afterRounds(loop, 5)).toEqual([]);
-    endpoint.is080 = false;
+    endpoint.lacks = [];
     await hears(loop, "forgotten Unknown", "m Failed");
   },
 

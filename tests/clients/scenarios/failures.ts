@@ -36,7 +36,8 @@ export const FAILURES: Scenarios = {
     const labels = { ...server.metadata.labels, match: "m", "agones.dev/sdk-name": "home" };
     const cluster = await Cluster.open({ ...server, metadata: { ...server.metadata, labels } });
     // It answers no lookup, which would keep the call there.
-    const home = await cluster.endpoint({ is030: true });
+    const home = await cluster.endpoint();
+    home.lookupFaults.push(...Array<Fault>(20).fill({ status: 404, body: "{}" }));
     const url = [home.url, await (await Cluster.open("other")).serve()];
     const join = (selector: object): Request => ({
       selectors: [{ gameServerState: "Allocated", ...selector }],

@@ -100,7 +100,7 @@ export const JOINS: Scenarios = {
   async "an allocator that cannot join gets no request"(open) {
     const cluster = await Cluster.open("a");
     await (await open({ url: await cluster.serve() })).allocate(match);
-    for (const version of [{ is080: true }, { is030: true }, { isAgones: true }]) {
+    for (const version of [{ lacks: ["match-join"] }, { isAgones: true }]) {
       const older = await cluster.endpoint(version);
       await expect((await open({ url: older.url })).joinMatch(match, ANA)).rejects.toMatchObject({
         kind: "InvalidRequest",

@@ -25,12 +25,15 @@ export const LOADS: Scenarios = {
     const server = arenaServer("a");
     const launch = { when: "Allocated" as const, parameters: [{ name: "Map_name", pattern: "[a-z é]+" }] };
     const cluster = await Cluster.open({ ...server, spec: { ...server.spec, launch } });
-    const [agones, older] = [await cluster.endpoint({ isAgones: true }), await cluster.endpoint({ is030: true })];
-    const client = await open({ url: [agones.url, older.url, await cluster.serve()] });
+    const [agones, partial] = [
+      await cluster.endpoint({ isAgones: true }),
+      await cluster.endpoint({ lacks: ["parameters"] }),
+    ];
+    const client = await open({ url: [agones.url, partial.url, await cluster.serve()] });
     await expect(client.allocate({ parameters: { Map_name: "1" } })).rejects.toMatchObject({ kind: "InvalidRequest" });
     const { annotations } = await client.allocate({ parameters: { Map_name: "les dunes é" } });
     expect(annotations).toMatchObject({ "stadion.dev/launch-parameters": '{"Map_name":"les dunes é"}' });
-    expect([agones.posts, older.posts]).toEqual([[], []]);
+    expect([agones.posts, partial.posts]).toEqual([[], []]);
   },
 
   async "if no server loads, the call tries the next cluster, and does not wait for more of the same"(open) {

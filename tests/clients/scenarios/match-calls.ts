@@ -113,7 +113,7 @@ export const MATCH_CALLS: Scenarios = {
     const endpoint = await cluster.endpoint();
     const client = await open({ url: endpoint.url });
     const result = await client.allocate({ ...match, ...CLAIM });
-    for (const version of [{ is030: true }, { isAgones: true }]) {
+    for (const version of [{ lacks: ["matches"] }, { isAgones: true }]) {
       const older = await cluster.endpoint(version);
       await expect((await open({ url: older.url })).confirm(result)).rejects.toMatchObject({
         kind: "InvalidRequest",

@@ -31,7 +31,6 @@ export const PAGES: Scenarios = {
     expect(await client.listMatches({ freeSeats: 1, list: "guests" })).toEqual({ matches: [] });
     const { name, matchUid } = page.matches[0] ?? {};
     expect(await client.joinMatch({ name, matchUid }, { players: ["s", "t"] })).toMatchObject({ matchId: "quiet" });
-    // An older allocator would refuse them.
     await client.listMatchesPage({ freeSeats: 0, list: "players" });
     expect(Object.keys(endpoint.posts.at(-1)?.body ?? {}).filter((key) => /^(freeSeats|list)$/.test(key))).toEqual([]);
     await expect(client.listMatchesPage({ pageToken: "?" })).rejects.toMatchObject({ kind: "InvalidRequest" });

@@ -67,32 +67,17 @@ export const REPLACEMENTS: Scenarios = {
     expect(await client.allocate(request)).toMatchObject({ name });
   },
 
-  async "if 0.3.0 or Agones chooses the lost server, the call takes a Ready one"(open) {
-    for (const version of [{ is030: true }, { isAgones: true }]) {
-      const endpoint = await (await Cluster.open(running("lost"), "a")).endpoint(version);
-      const client = await open({ url: endpoint.url });
-      expect(await client.allocate({ ...LOBBY, replaces: "lost" })).toMatchObject({ name: "a" });
-      for (const { body } of endpoint.posts) expect(body).not.toHaveProperty("excludeServers");
-    }
+  async "if Agones chooses the lost server, the call takes a Ready one"(open) {
+    const endpoint = await (await Cluster.open(running("lost"), "a")).endpoint({ isAgones: true });
+    const client = await open({ url: endpoint.url });
+    expect(await client.allocate({ ...LOBBY, replaces: "lost" })).toMatchObject({ name: "a" });
+    for (const { body } of endpoint.posts) expect(body).not.toHaveProperty("excludeServers");
   },
 
-  async "a match keeps the replacement that it got from 0.3.0"(open) {
-    const cluster = await Cluster.open("a", "b", "c");
-    const { url } = await cluster.endpoint({ is030: true });
-    const client = await open({ url });
-    const request = { ...LOBBY, matchId: "m", claimTimeoutSeconds: 60 };
-    const replaces = (await client.allocate(request)).name;
-    const { name, confirm } = await client.allocate({ ...request, replaces });
-    expect(name).not.toBe(replaces);
-    await confirm();
-    expect(await client.allocate(request)).toMatchObject({ name, replayed: true });
-    expect(await (await open({ url })).allocate({ ...request, replaces })).toMatchObject({ name, replayed: true });
-    await cluster.end(replaces);
-    expect(await (await open({ url })).allocate({ ...request, replaces })).toMatchObject({ name, replayed: true });
-  },
-
-  async "0.3.0 can still choose another running server, and the call fails where it cannot avoid the lost one"(open) {
-    const endpoint = await (await Cluster.open(running("a"))).endpoint({ is030: true });
+  async "without exclusion, a call can choose another running server, and fails where it cannot avoid the lost one"(
+    open,
+  ) {
+    const endpoint = await (await Cluster.open(running("a"))).endpoint({ lacks: ["exclude"] });
     const client = await open({ url: endpoint.url });
     await expect(client.allocate({ world: "w", replaces: "gone" })).rejects.toMatchObject(UNSUPPORTED);
     expect(endpoint.posts).toEqual([]);
@@ -100,13 +85,5 @@ export const REPLACEMENTS: Scenarios = {
     expect(await client.allocate({ ...request, replaces: "gone" })).toMatchObject({ name: "a" });
     await expect(client.allocate({ ...request, replaces: "a" })).rejects.toMatchObject(UNSUPPORTED);
     await expect(client.allocate({ ...LOBBY, replaces: "a" })).rejects.toMatchObject({ kind: "NoServer" });
-  },
-
-  async "a replacement works when it reaches an older replica during an upgrade"(open) {
-    const endpoint = await (await Cluster.open("a", "b")).endpoint();
-    const client = await open({ url: endpoint.url });
-    const lost = await client.allocate({ matchId: "m" });
-    endpoint.is030 = true;
-    expect((await client.allocate({ matchId: "m", replaces: lost.name })).name).not.toBe(lost.name);
   },
 };

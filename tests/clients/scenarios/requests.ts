@@ -110,7 +110,7 @@ export const REQUESTS: Scenarios = {
     expect(await client.allocate({ policySelector })).toMatchObject({ name: "eu-1" });
   },
 
-  async "a failed ping rules its region out, and is sent as 0.3.0 accepts it"(open) {
+  async "a failed ping rules its region out, and is sent as the highest latency"(open) {
     const [front, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open(...names(12))];
     await front.forwardTo({ eu, us });
     const endpoint = await front.endpoint();

@@ -78,8 +78,8 @@ export const WORLDS: Scenarios = {
     const policySelector = { matchLabels: { tier: "absent" } };
     await expect(client.allocate({ region: "us", policySelector })).rejects.toMatchObject(invalid);
     expect(await client.allocate({ region: "us" })).toMatchObject({ name: "us-1" });
-    const older = await open({ url: (await front.endpoint({ is030: true })).url });
-    await expect(older.allocate({ world: "w", region: "eu" })).rejects.toMatchObject({ reason: "UNSUPPORTED" });
+    const partial = await open({ url: (await front.endpoint({ lacks: ["world-region"] })).url });
+    await expect(partial.allocate({ world: "w", region: "eu" })).rejects.toMatchObject({ reason: "UNSUPPORTED" });
     expect([await front.allocated(), await eu.allocated()]).toEqual([[], []]);
   },
 

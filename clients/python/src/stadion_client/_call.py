@@ -175,7 +175,7 @@ class Call:
         """After a failover, tells the allocator which of the match's servers the players get."""
         plan = self._plan
         self._resolve(endpoint)
-        if not plan.is_match or plan.confirms or not self._unknown or "current-server" not in endpoint.features:
+        if not plan.is_match or plan.confirms or not self._unknown or not endpoint.has_keys:
             return
         mark = {
             "namespace": plan.body["namespace"],
@@ -303,10 +303,7 @@ class Call:
                     self._end_wait(endpoint)
                 return outcome
             elif not isinstance(outcome, OutcomeUnknownError):
-                # During an upgrade, an older replica behind the same URL refuses `excludeServers`.
-                is_older = isinstance(outcome, InvalidRequestError) and excludes and not endpoint.can_exclude
-                if not is_older or self._remaining <= 0:
-                    return outcome
+                return outcome
             elif not has_keys:
                 self._mark_down(endpoint, started)
                 raise outcome

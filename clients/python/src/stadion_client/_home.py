@@ -70,8 +70,6 @@ class Home:
 
     async def _look_up(self, endpoint: Endpoint, body: bytes, limit: float) -> dict[str, Any] | None:
         """None if the cluster does not say."""
-        if endpoint.has_keys and "current-server" not in endpoint.features:
-            return None
         started = time.monotonic()
         if endpoint.lookups_silent_since and (started < endpoint.lookups_resume_at or endpoint.is_down):
             return None

@@ -288,7 +288,7 @@ async def ask(
     if feature not in endpoint.features:
         return refusal
     fields = dict(question.body)
-    if question.current and question.current.get("generation") and "current-server" in endpoint.features:
+    if question.current and question.current.get("generation"):
         fields.update(generation=question.current["generation"], nonce=question.current.get("nonce", ""))
     body, path = json.dumps(fields).encode(), f"/matches/{question.method}"
     kind: type[AllocatorError] = OutcomeUnknownError if question.method in WRITES else UnavailableError

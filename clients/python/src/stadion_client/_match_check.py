@@ -102,7 +102,7 @@ class MatchCheck:
             self._report_match(outcome, match_uid)
         elif isinstance(outcome, AllocatorError):
             self._report(outcome, self._group.place.names)
-        # Without an outcome, the end is not final yet, or comes from an older allocator.
+        # Without an outcome, the end is not final yet.
         elif outcome["state"] == "Ended" and outcome.get("outcome"):
             self._on_end(match_uid, outcome)
 

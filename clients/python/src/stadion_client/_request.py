@@ -13,7 +13,7 @@ from .model import Latency, MatchFilter, MatchName, Request, Seats, Selector
 
 FLEET_LABEL = "agones.dev/fleet"
 REGION_LABEL = "topology.kubernetes.io/region"
-# The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.
+# The allocator reads this as a failed ping.
 UNREACHABLE_MS = 60_000
 MATCH = "match"
 WORLD_LABEL = "stadion.dev/exclusive-key"
@@ -169,7 +169,7 @@ def to_seats(seats: Seats) -> dict[str, Any]:
 def to_list_request(given: MatchFilter, namespace: str) -> dict[str, Any]:
     _check_fields(given, MatchFilter)
     fields = _to_json({**given, "labels": _keeping_names(given.get("labels"))})
-    # An older allocator refuses these fields, even if they filter nothing.
+    # Without free seats, there is no filter to send.
     if not given.get("free_seats"):
         fields = {name: value for name, value in fields.items() if name not in ("free_seats", "list")}
     return {"namespace": namespace, **{_camel(name): value for name, value in fields.items()}}

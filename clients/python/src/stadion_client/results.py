@@ -103,7 +103,7 @@ class Match(Server):
     end_reason: str
     ended_by: str
     outcome: Outcome | Literal[""] = ""
-    """Empty unless the match has ended. Stadion 0.8.0 and earlier give none."""
+    """Empty unless the match has ended."""
     end_cause: str = ""
     """Like `end_reason`, but finer, such as "Crashed"."""
     match_id_labels: Sequence[str] = ()
@@ -164,8 +164,6 @@ def to_allocation(body: Mapping[str, Any], endpoint: str, confirm: Confirm, **na
 
 def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
     lists = (body.get("lists") or {}).items()
-    # An older allocator gives no stop's result, and may give no outcome or cause either.
-    is_final = body.get("outcome") or (body["state"] == "Ended" and not body.get("endCause"))
     return Match(
         **_server(body, body, endpoint),
         state=body["state"],
@@ -184,7 +182,8 @@ def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
         outcome=body.get("outcome", ""),
         end_cause=body.get("endCause") or body.get("endReason", ""),
         match_id_labels=body.get("matchIdLabels", []),
-        stop_result=body.get("stopResult") or ("Unknown" if is_final else ""),
+        # An allocator of 0.11.0 gives no result.
+        stop_result=body.get("stopResult") or ("Unknown" if body.get("outcome") else ""),
         stop_failure=body.get("stopFailure", ""),
         stop_exit_code=body.get("stopExitCode", 0),
         ended_at_exact=body.get("endedAtExact", False),
