@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Clients, isFromRelease, type Part } from "./tree.ts";
 
-const REASONS = ["corrected result", "addition", "text for people", "restored behaviour"] as const;
+const REASONS = ["corrected result", "addition", "text for people", "upgrade step"] as const;
 
 export interface Edit {
   readonly why: string;

@@ -8,7 +8,7 @@
  */
 import { parseArgs } from "node:util";
 import { ROOT } from "#tests/conformance/workspace.ts";
-import { PREVIOUS_RELEASES } from "#tests/kubernetes/pod-cluster/previous-releases.ts";
+import { LAST_RELEASE } from "#tests/kubernetes/pod-cluster/last-release.ts";
 import { reportTotals, runVitest, type Totals } from "../../tools/tests/vitest.ts";
 import { DIFFERENCES, REPAIRS, SINCE } from "./differences.ts";
 import { applyEdit, checkReason } from "./edits.ts";
@@ -40,7 +40,7 @@ function compare(): Totals {
   });
   const { clients: only, ...options } = values;
   const flags = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-  const { version, commit } = PREVIOUS_RELEASES[0]!;
+  const { version, commit } = LAST_RELEASE;
   if (version !== SINCE)
     throw new Error(
       `tests/compatibility/differences.ts is for ${SINCE}. Empty its lists, and set SINCE to ${version}.`,

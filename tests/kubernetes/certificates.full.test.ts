@@ -6,14 +6,14 @@ import { Workspace } from "#tests/conformance/workspace.ts";
 import { allocates, buildMatchmakers } from "./matchmakers/clients.ts";
 import { Release } from "./matchmakers/release.ts";
 import { renewEverything } from "./matchmakers/renewal.ts";
-import { releasedChart } from "./pod-cluster/previous-releases.ts";
+import { releasedChart } from "./pod-cluster/last-release.ts";
 
 const expectAllToAllocate = await buildMatchmakers();
 const openRelease = await Release.startCluster();
 const workspace = new Workspace("certificates");
 vi.setConfig({ testTimeout: 900_000 });
 
-/** The last release whose namespaces shared one client key. */
+/** It stores one client key for all namespaces. Such Secrets outlast upgrades. */
 const SHARED_KEY_CHART = releasedChart("53b8a83");
 
 test.each([

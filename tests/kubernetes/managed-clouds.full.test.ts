@@ -2,12 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { ROOT } from "#tests/conformance/workspace.ts";
 import { CHART, MANIFESTS } from "../../tools/chart/files.ts";
 import { KUBERNETES_VERSION } from "../../tools/kubernetes-tools.ts";
 import { Release } from "./matchmakers/release.ts";
-import { run } from "./pod-cluster/commands.ts";
-import { releasedChart } from "./pod-cluster/previous-releases.ts";
+import { releasedChart } from "./pod-cluster/last-release.ts";
 import { addGkeGuardrails, gkeVersionFlag, type Kubectl, runAksEnforcer } from "./rig/clouds.ts";
 
 const openOnGke = await Release.startCluster([gkeVersionFlag(KUBERNETES_VERSION)]);
@@ -15,8 +13,6 @@ const openOnAks = await Release.startCluster();
 vi.setConfig({ testTimeout: 600_000 });
 
 const HELMS = ["helm", "helm3"];
-const [V2, V3] = [releasedChart("a2a73b85"), releasedChart("d60670e3")];
-const V3_YAML = await run(["git", "-C", ROOT, "show", "d60670e3:deploy/manifests/stadion.yaml"]);
 const plainYaml = (...path: string[]): string => readFileSync(join(MANIFESTS, ...path, "stadion.yaml"), "utf8");
 
 const adminOf =
@@ -54,7 +50,9 @@ async function upgradeTwiceAndRollBack(release: Release, react = async (): Promi
 async function openPlain(release: Release): Promise<(yaml: string) => Promise<string>> {
   const kubectl = adminOf(release);
   await release.kubectl("create", "namespace", "agones-system").catch(() => {});
-  onTestFinished(async () => void (await kubectl(["delete", "--ignore-not-found", "--filename", "-"], V3_YAML)));
+  onTestFinished(
+    async () => void (await kubectl(["delete", "--ignore-not-found", "--filename", "-"], plainYaml("flow-control"))),
+  );
   onTestFinished(async () => void (await release.kubectl("delete", "jobs", "--all")));
   return async (yaml) => {
     await release.kubectl("delete", "jobs", "--selector=component=certificates");
@@ -80,26 +78,10 @@ describe("GKE", () => {
     expect([await flowControlOf(release), await waitingPerReplica(release)]).toEqual([[], 4]);
   });
 
-  test.each(HELMS)("%s cannot install 0.3.0, and the chart replaces the failed release", async (helm) => {
-    const release = await open(helm);
-    await expect(release.install([], V3)).rejects.toThrow(REFUSED);
-    await release.install([]);
-    await upgradeTwiceAndRollBack(release);
-    expect(await flowControlOf(release)).toEqual([]);
-  });
-
-  test.each(HELMS)("%s cannot upgrade 0.2.0 to 0.3.0, and can then upgrade it to the chart", async (helm) => {
-    const release = await open(helm);
-    await release.install([], V2);
-    await expect(release.install([], V3)).rejects.toThrow(REFUSED);
-    await upgradeTwiceAndRollBack(release);
-    await release.helm("rollback", "games", "1");
-  });
-
-  test("the plain YAML applies, unlike that of 0.3.0", async () => {
+  test("the plain YAML applies, unlike the one with priority levels", async () => {
     const release = await open();
     const apply = await openPlain(release);
-    await expect(apply(V3_YAML)).rejects.toThrow(REFUSED);
+    await expect(apply(plainYaml("flow-control"))).rejects.toThrow(REFUSED);
     await apply(plainYaml());
     await apply(plainYaml());
     expect(await waitingPerReplica(release)).toBe(4);
@@ -107,7 +89,6 @@ describe("GKE", () => {
 });
 
 describe("AKS", () => {
-  const CONFLICT = /conflict with "admissionsenforcer"/;
   const enforcerOf = (release: Release) => () => runAksEnforcer(adminOf(release));
 
   test.each(HELMS)("%s installs the chart with its priority levels, upgrades it twice and rolls back", async (helm) => {
@@ -120,38 +101,23 @@ describe("AKS", () => {
     expect(await waitingPerReplica(release)).toBe(50);
   });
 
-  test.each(["helm", "job"])(
-    "with provider %s, Helm 4 cannot upgrade 0.3.0 to itself, but can to the chart, and rolls back by force",
-    async (provider) => {
-      const release = openOnAks();
-      const settings = [`stadion.certificates.provider=${provider}`];
-      await release.install(settings, V3);
-      await release.settle();
-      const before = await flowControlOf(release);
+  test.each(["auto", "true"])(
+    "Helm 4 with --server-side=%s takes over the last release from Helm 3",
+    async (serverSide) => {
+      const [release, old] = [openOnAks(), openOnAks("helm3")];
+      await old.install([], releasedChart());
       await enforcerOf(release)();
-      await expect(release.install(settings, V3)).rejects.toThrow(CONFLICT);
+      await release.helm("upgrade", "games", CHART, "--reuse-values", `--server-side=${serverSide}`);
       await upgradeTwiceAndRollBack(release, enforcerOf(release));
-      expect(await flowControlOf(release)).toEqual(before);
-      await expect(release.helm("rollback", "games", "1")).rejects.toThrow(CONFLICT);
-      await release.helm("rollback", "games", "1", "--force-conflicts");
     },
   );
 
-  test.each(["auto", "true"])("Helm 4 with --server-side=%s takes over 0.3.0 from Helm 3", async (serverSide) => {
-    const [release, old] = [openOnAks(), openOnAks("helm3")];
-    await old.install([], V3);
-    await enforcerOf(release)();
-    await release.helm("upgrade", "games", CHART, "--reuse-values", `--server-side=${serverSide}`);
-    await upgradeTwiceAndRollBack(release, enforcerOf(release));
-  });
-
-  test("both plain YAML files replace that of 0.3.0, which cannot be applied twice", async () => {
+  test("both plain YAML files can be applied again", async () => {
     const release = openOnAks();
     const apply = await openPlain(release);
-    await apply(V3_YAML);
+    await apply(plainYaml("flow-control"));
     const before = await flowControlOf(release);
     await enforcerOf(release)();
-    await expect(apply(V3_YAML)).rejects.toThrow(CONFLICT);
     for (const [yaml, waiting] of [
       [plainYaml(), 4],
       [plainYaml("flow-control"), 50],

@@ -6,12 +6,11 @@ import { createCertificate } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { CHART } from "../../tools/chart/files.ts";
 import { Release } from "./matchmakers/release.ts";
-import { releasedChart } from "./pod-cluster/previous-releases.ts";
+import { releasedChart } from "./pod-cluster/last-release.ts";
 
 const openRelease = await Release.startCluster();
 vi.setConfig({ testTimeout: 600_000 });
 
-const V3 = releasedChart("d60670e3");
 const WEBHOOK_SECRET = "games-agones-cert";
 const NEW_HOST = "stadion.certificates.allocatorHosts={games.example.com}";
 
@@ -30,23 +29,9 @@ async function writeOwnCertificates(release: Release) {
   return secretsOf(release);
 }
 
-test("when the hosts change, 0.3.0 fails with Helm 4, and overwrites the certificate with Helm 3", async () => {
-  const release = openRelease();
-  await release.install([], V3);
-  await writeOwnCertificates(release);
-  await expect(release.install([NEW_HOST], V3)).rejects.toThrow(/allocator-tls.*conflicts with "issuer"/s);
-  await release.helm("uninstall", "games");
-
-  const old = openRelease("helm3");
-  await old.install([], V3);
-  const [own] = await writeOwnCertificates(old);
-  await old.install([NEW_HOST], V3);
-  expect(await old.secret("allocator-tls")).not.toEqual(own);
-});
-
 describe.each(["helm", "helm3"])("with %s", (helm) => {
   test.each([
-    ["helm", "0.3.0", V3],
+    ["helm", "the last release", releasedChart()],
     ["helm", "the chart", CHART],
     ["job", "the chart", CHART],
   ])("and provider %s, certificates written into %s stay until their Secrets are deleted", async (name, _, chart) => {
@@ -124,7 +109,7 @@ describe.each(["helm", "helm3"])("with %s", (helm) => {
 
   test("a generated certificate follows the hosts, and keeps its CA", async () => {
     const release = openRelease(helm);
-    await release.install([], V3);
+    await release.install([], releasedChart());
     const ca = await release.secret("allocator-tls-ca");
     await release.install([NEW_HOST]);
     const certificate = new X509Certificate((await release.secret("allocator-tls"))["tls.crt"] ?? "");

@@ -7,13 +7,7 @@ import { installColyseus } from "#tests/process-harness/colyseus.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { installEtcd, installTools, tool } from "../../tools/kubernetes-tools.ts";
 import { runTests, runVitest } from "../../tools/tests/vitest.ts";
-import {
-  buildPreviousRelease,
-  LAST_RELEASE,
-  LAST_WITHOUT_JOINS,
-  LAST_WITHOUT_REUSE,
-  PREVIOUS_RELEASES,
-} from "./pod-cluster/previous-releases.ts";
+import { buildLastRelease } from "./pod-cluster/last-release.ts";
 import { missingRequirements } from "./pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "./pod-cluster/temporary.ts";
 import { installKernel } from "./pod-cluster/virtual-machine.ts";
@@ -57,15 +51,12 @@ async function main(): Promise<boolean> {
   if (process.env.STADION_CLUSTER || !selectsPodTests()) return runTests(vitestArgs());
   const missing = missingRequirements();
   if (missing.length > 0) return skip("Tests with real Pods", missing) && runTests(vitestArgs("--project=!pods"));
-  // The cluster has no outside network. Building earlier releases downloads packages, as do some tests without Pods.
+  // The cluster has no outside network. Building the last release downloads packages, as do some tests without Pods.
   try {
-    if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams,processor}.full.test.ts"))
-      PREVIOUS_RELEASES.forEach(buildPreviousRelease);
-    if (!smoke && selectsPodTests("regions.full.test.ts")) buildPreviousRelease(LAST_RELEASE);
-    if (!smoke && selectsPodTests("joins.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_JOINS);
-    if (!smoke && selectsPodTests("reuse.full.test.ts")) buildPreviousRelease(LAST_WITHOUT_REUSE);
+    if (!smoke && selectsPodTests("{upgrade,forwarder,lost-streams,processor,regions}.full.test.ts"))
+      buildLastRelease();
   } catch (error) {
-    console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);
+    console.error(`The upgrade tests will fail, because the last release could not be built: ${error}`);
   }
   if (!smoke && selectsPodTests("restore.full.test.ts")) installEtcd("etcdutl");
   if (!smoke && selectsPodTests("{registry,own-game,players}.full.test.ts")) await installRegistryTools();

@@ -1,16 +1,6 @@
 /** `npm run test:soak [-- NAME] [OPTION…]`: runs one of the long random tests, by default `fleet-controllers`. Each documents its own options. */
 import { dispatch } from "../../tools/dispatch.ts";
 
-/** The names that released versions documented. */
-const FORMER_NAMES = new Map([
-  ["fleet", "fleet-controllers"],
-  ["sdk", "sdk-writes"],
-  ["simulation", "fault-simulation"],
-  ["kill", "kill-processes"],
-]);
-const renamed = FORMER_NAMES.get(process.argv[2] ?? "");
-if (renamed) process.argv[2] = renamed;
-
 await dispatch(
   "test:soak",
   {

@@ -9,7 +9,7 @@ import { CHART } from "../../../tools/chart/files.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, send, sidecarOf } from "../pod-cluster/games.ts";
-import { LAST_WITHOUT_SYNC_REPAIR as OLD } from "../pod-cluster/previous-releases.ts";
+import { LAST_RELEASE as OLD } from "../pod-cluster/last-release.ts";
 import { type Application, ArgoCd, application, hasArgoCd } from "./argo-cd.ts";
 import { Players, ROOT, runGuideStep, smallAgonesValues, smallValues } from "./gitops.ts";
 
@@ -176,14 +176,13 @@ describe.runIf(hasArgoCd)("a new installation", () => {
   });
 });
 
-describe.runIf(hasArgoCd)("release 0.7.0, with Argo CD's default options", () => {
+describe.runIf(hasArgoCd)("the last release, with Argo CD's default options", () => {
   const clientSide = options("CreateNamespace=true");
   useArgoCd({ [CHART_PATH]: OLD.chart });
 
   test("an upgrade keeps the keys and the servers, and becomes Synced", async () => {
     cluster.sandbox.ctr("images", "import", OLD.images);
-    await argo.apply(stadion(clientSide, values({ agones: { image: { tag: OLD.tag } } })));
-    await argo.until("stadion", "OutOfSync");
+    await deploy(stadion(clientSide, values({ agones: { image: { tag: OLD.tag } } })));
     await startPlaying();
     expect(await sidecarOf(cluster, players.longMatch)).toContain(OLD.tag);
     const sets = () => cluster.kubectl("get", "gameserversets", "--output=jsonpath={..metadata.uid}");

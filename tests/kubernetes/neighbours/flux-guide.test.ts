@@ -14,7 +14,7 @@ import { realAgonesVersion } from "../pod-cluster/agones-release.ts";
 import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, type Match, send, sidecarOf } from "../pod-cluster/games.ts";
-import { LAST_WITHOUT_SYNC_REPAIR as RELEASED } from "../pod-cluster/previous-releases.ts";
+import { LAST_RELEASE as RELEASED } from "../pod-cluster/last-release.ts";
 import { Flux, hasFlux } from "./flux-controllers.ts";
 import { example, Players, ROOT, runGuideStep, smallAgonesValues, smallValues } from "./gitops.ts";
 
@@ -97,7 +97,7 @@ describe.runIf(hasFlux)("a new installation", () => {
   });
 });
 
-describe.runIf(hasFlux)("release 0.7.0", () => {
+describe.runIf(hasFlux)("the last release", () => {
   useFlux();
 
   test("an upgrade keeps the keys and the servers", async () => {

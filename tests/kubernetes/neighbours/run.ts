@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { installEtcd, installTools } from "../../../tools/kubernetes-tools.ts";
 import { installNeighbour, type Neighbour } from "../../../tools/neighbour-programs.ts";
-import { buildPreviousRelease, LAST_WITHOUT_SYNC_REPAIR } from "../pod-cluster/previous-releases.ts";
+import { buildLastRelease } from "../pod-cluster/last-release.ts";
 import { runAttached, withTemporaryCluster } from "../pod-cluster/temporary.ts";
 import { inOwnNetwork } from "./own-network.ts";
 
@@ -41,7 +41,7 @@ for (const [name, { programs = [], variables = [], realPods, upgrades }] of Obje
     console.error(`Skipping ${name}, which needs ${variables.join(", ")}. See tests/kubernetes/README.md.`);
     continue;
   }
-  if (upgrades) buildPreviousRelease(LAST_WITHOUT_SYNC_REPAIR);
+  if (upgrades) buildLastRelease();
   for (const program of programs) installNeighbour(program);
   const config = `--config=${import.meta.dirname}/vitest.config.ts`;
   const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", config, `/${name}.test.ts`, ...args];

@@ -12,7 +12,7 @@ import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, type Match, send, untilReady } from "../pod-cluster/games.ts";
 import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
+import { buildLastRelease, LAST_RELEASE as from } from "../pod-cluster/last-release.ts";
 
 const cluster = await PodCluster.connect();
 const { client, sandbox } = cluster;
@@ -26,11 +26,11 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.reset());
 
-async function startFleet(name: string, replicas: number, onStreamEnd = "exit") {
+async function startFleet(name: string, replicas: number) {
   const options = { sdkServer: "node-localhost", ...(name.endsWith("reuse") && { maxMatches: 100 }) } as const;
   // This limit gives the forwarder its own, of 16 MiB.
   const resources = { limits: { memory: "200Mi" } };
-  const node = { command: ["node", "/game.cjs", onStreamEnd], env: [{ name: "LISTEN_ADDRESS", value: "0.0.0.0" }] };
+  const node = { command: ["node", "/game.cjs", "exit"], env: [{ name: "LISTEN_ADDRESS", value: "0.0.0.0" }] };
   await cluster.apply(
     name.startsWith("go")
       ? agonesExampleFleet(name, replicas, { ...options, game: { resources } })
@@ -97,23 +97,22 @@ test("an upgrade, ten restarts and ten kills end no match and replace no server"
   expect(new Set((await client.list(GAMESERVERS)).items.map(streamStateOf))).toEqual(new Set(["Open"]));
 }, 1_800_000);
 
-test("OnDelete keeps the matches of 0.6.0, and both forwarders work with both servers", async () => {
-  const from = PREVIOUS_RELEASES.find(({ version }) => version === "0.6.0")!;
-  buildPreviousRelease(from);
+test("the last release's forwarder and node SDK server work with the current ones", async () => {
+  buildLastRelease();
   sandbox.ctr("images", "import", from.images);
   await cluster.reset();
   const values = [`--values=${TEST_VALUES}`, `--set=${NODE_SDK_VALUES},agones.image.tag=${from.tag}`];
   await cluster.helm("install", RELEASE, from.chart, "--create-namespace", ...values);
   await cluster.untilServing();
   const { uid } = (await daemonPod(sandbox)).metadata;
-  await Promise.all([startFleet("old", 1), startFleet("old-reopens", 1, "reopen")]);
+  await startFleet("old", 2);
   const running = await retry(() => allocate("old"));
 
   await cluster.install(NODE_SDK_VALUES, "stadion.nodeSdkServer.updateStrategy.type=OnDelete");
   await retry(async () =>
     expect(await cluster.kubectl("get", "pods", `--namespace=${SYSTEM}`)).not.toContain("Terminating"),
   );
-  await Promise.all([startFleet("new-reuse", 1), startFleet("new-reopens", 1, "reopen")]);
+  await startFleet("new-reuse", 1);
   for (const run of [1, 2]) {
     const match = await retry(() => allocate("new-reuse"));
     await expectPlaying(match);
@@ -124,7 +123,6 @@ test("OnDelete keeps the matches of 0.6.0, and both forwarders work with both se
   expect((await daemonPod(sandbox)).metadata.uid).toBe(uid);
 
   await upgradeDaemon();
-  for (const name of ["old-reopens", "new-reopens"]) await expectPlaying(await retry(() => allocate(name)));
-  // This is what OnDelete has prevented.
-  await retry(() => expect(serverOf(running)).rejects.toThrow("not found"));
+  for (const name of ["old", "new-reuse"]) await expectPlaying(await retry(() => allocate(name)));
+  await expectPlaying(running);
 }, 900_000);

@@ -9,13 +9,10 @@ import { type Allocation, AllocatorClient } from "../../../clients/node/src/inde
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { fleet, mtlsAllocator, send, serversOf, untilReady } from "../pod-cluster/games.ts";
-import { buildPreviousRelease, LAST_WITHOUT_JOINS } from "../pod-cluster/previous-releases.ts";
 
 const cluster = await PodCluster.connect();
 const ADDRESS = "10.96.0.77";
-const OLD = LAST_WITHOUT_JOINS;
 const PROCESSOR = "agones.featureGates=ProcessorAllocator=true";
-const old = (component: string): string => `agones.image.${component}.tag=${OLD.tag}`;
 const stadion = (words: string) =>
   startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${words} --namespace default`).ended;
 
@@ -51,10 +48,6 @@ const stored = ({ name }: Pick<Allocation, "name">) => cluster.client.get(GAMESE
 const allocate = (matchId: string, fields = {}) =>
   retry(() => client.allocate({ fleet: "arena", matchId, waitSeconds: 20, ...fields }));
 
-beforeAll(() => {
-  buildPreviousRelease(OLD);
-  cluster.sandbox.ctr("images", "import", OLD.images);
-});
 afterAll(async () => {
   client.close();
   await cluster.reset();
@@ -63,7 +56,6 @@ afterAll(async () => {
 describe.each([
   ["the allocators", []],
   ["the processor", [PROCESSOR]],
-  ["a controller and sidecars of 0.8.0", [old("controller"), old("sdk")]],
 ])("with %s", (_, settings) => {
   beforeAll(() => install(...settings));
 
@@ -117,14 +109,4 @@ describe.each([
       expect(await stadion(`why ${result.name}`)).toMatchObject({ out: expect.stringContaining("ClaimTimeout") }),
     );
   });
-});
-
-test.each([
-  ["allocator", [old("allocator")], "UNSUPPORTED"],
-  ["processor", [PROCESSOR, old("processor")], "UNAVAILABLE"],
-])("the %s of 0.8.0 refuses a join, and changes nothing", async (_, settings, reason) => {
-  await install(...settings);
-  const result = await allocate("m-1");
-  await expect(client.joinMatch(result, { players: ["ana"], timeoutMs: 3000 })).rejects.toMatchObject({ reason });
-  expect(readMatch(await stored(result))).toMatchObject({ wasJoined: false, holds: [] });
 });

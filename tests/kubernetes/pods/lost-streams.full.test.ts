@@ -9,18 +9,17 @@ import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, send, serversOf, untilReady } from "../pod-cluster/games.ts";
 import { daemonPod, fleetWith, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
+import { buildLastRelease, LAST_RELEASE as from } from "../pod-cluster/last-release.ts";
 
 const streamingFleet = (name: string, mode: string, replicas = 1) =>
   agonesGameFleet(name, replicas, {
-    sdkServer: "node-localhost",
-    game: { args: [mode], env: [{ name: "LISTEN_ADDRESS", value: "0.0.0.0" }] },
+    sdkServer: "node",
+    game: { args: [mode, "remote"], env: [{ name: "LISTEN_ADDRESS", value: "0.0.0.0" }] },
   });
 
-test("after an upgrade from 0.5.0, and after a restart, every match reaches its game", async () => {
+test("after an upgrade, and after a restart, every match reaches its game", async () => {
   const cluster = await PodCluster.connect();
-  const from = PREVIOUS_RELEASES.find(({ version }) => version === "0.5.0")!;
-  buildPreviousRelease(from);
+  buildLastRelease();
   cluster.sandbox.ctr("images", "import", from.images);
   await loadAgonesGame(cluster.sandbox, join(import.meta.dirname, "../../system/host/streaming-game.mjs"));
   await cluster.reset();
@@ -61,7 +60,6 @@ test("after an upgrade from 0.5.0, and after a restart, every match reaches its 
     expect(await send(running, "STATE")).toBe("Allocated");
   };
 
-  // The earlier release's allocator knows nothing of streams, so this waits for the end of the upgrade.
   const [idle] = await untilReady(cluster, "ignore", 1);
   await cluster.helm("upgrade", RELEASE, CHART, ...values, `--set=agones.image.tag=${DEFAULT_TAG}`);
   await cluster.untilServing();

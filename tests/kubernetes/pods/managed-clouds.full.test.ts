@@ -5,12 +5,12 @@ import { DEFAULT_TAG } from "../../../tools/images/images.ts";
 import { PodCluster, RELEASE, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { assertPlaying, mtlsAllocator, startMatch, untilReady } from "../pod-cluster/games.ts";
-import { releasedChart } from "../pod-cluster/previous-releases.ts";
+import { releasedChart } from "../pod-cluster/last-release.ts";
 import { addGkeGuardrails, applyObjects, GKE_API_GROUP, type Kubectl, runAksEnforcer } from "../rig/clouds.ts";
 
 test.each([
   { from: "the chart", clouds: "GKE and AKS", chart: CHART },
-  { from: "the chart of 0.3.0", clouds: "AKS", chart: releasedChart("d60670e3") },
+  { from: "the last release's chart", clouds: "AKS", chart: releasedChart() },
 ])("on $clouds, two upgrades from $from and a rollback end no match and replace no Pod", async ({ clouds, chart }) => {
   const cluster = await PodCluster.connect();
   const kubectl: Kubectl = (args, input) => cluster.run(["kubectl", ...args], input);

@@ -1,5 +1,3 @@
-/** Two processors through failures and an upgrade, under steady allocation. Prints how long each fault delayed a request. */
-import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
@@ -10,27 +8,26 @@ import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { type Allocate, apiAllocator, fleet, mtlsAllocator, untilReady } from "../pod-cluster/games.ts";
 import { Matchmaker } from "../pod-cluster/matchmaker.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
+import { buildLastRelease, LAST_RELEASE } from "../pod-cluster/last-release.ts";
 
 const cluster = await PodCluster.connect();
-const OLD = PREVIOUS_RELEASES.find(({ version }) => version === "0.6.0") ?? assert.fail();
 /** No server becomes Ready during a controller's election, so these must last for all the measured requests. */
 const SERVERS = 24;
 const OUTAGE_MS = 20_000;
 /** Well below the 15 s of an election, with room for a busy machine. The simulation checks the bound of 2 s. */
 const WITHOUT_ELECTION_MS = 6000;
 
-/** The named components run 0.6.0. */
+/** The named components run the last release. */
 const install = (...old: string[]) =>
   cluster.install(
     "agones.featureGates=ProcessorAllocator=true",
     "agones.allocator.processor.replicas=2",
-    ...old.map((component) => `agones.image.${component}.tag=${OLD.tag}`),
+    ...old.map((component) => `agones.image.${component}.tag=${LAST_RELEASE.tag}`),
   );
 
 beforeAll(async () => {
-  buildPreviousRelease(OLD);
-  cluster.sandbox.ctr("images", "import", OLD.images);
+  buildLastRelease();
+  cluster.sandbox.ctr("images", "import", LAST_RELEASE.images);
   await cluster.reset();
   await install();
   await cluster.apply(fleet("arena", SERVERS));
@@ -138,10 +135,9 @@ test.each([
   expect(await restarts()).toEqual(before);
 });
 
-test("clients and processors of 0.6.0 work with the current ones", async () => {
+test("clients and processors of the last release work with the current ones", async () => {
   await playDuring("rollback of the allocator and the processors", () => install("allocator", "processor"));
   await playDuring("killed old leader", killLeader);
   await playDuring("upgrade of the processors", () => install("allocator"));
-  // Only the old allocator waits for the election.
   expect((await playDuring("killed leader, old allocator", killLeader)).api).toBeLessThan(WITHOUT_ELECTION_MS);
 });

@@ -10,7 +10,7 @@ import { PodCluster, RELEASE, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, fleet, type Match, send, untilReady } from "../pod-cluster/games.ts";
 import { Link } from "../pod-cluster/link.ts";
-import { buildPreviousRelease, LAST_RELEASE } from "../pod-cluster/previous-releases.ts";
+import { buildLastRelease, LAST_RELEASE } from "../pod-cluster/last-release.ts";
 import { startCluster } from "../pod-cluster/start.ts";
 
 type Region = "eu" | "us";
@@ -94,7 +94,7 @@ async function play(client: AllocatorClient, request: AllocateRequest): Promise<
 }
 
 beforeAll(async () => {
-  buildPreviousRelease(LAST_RELEASE);
+  buildLastRelease();
   await Promise.all([eu.reset(), peer.destroy()]);
   await startCluster(peer);
   await link.create();

@@ -8,16 +8,11 @@ import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { echoedToken } from "#tests/process-harness/teeworlds.ts";
-import { CHART } from "../../../tools/chart/files.ts";
-import { buildImages, DEFAULT_TAG } from "../../../tools/images/images.ts";
-import { agonesGameFleet, loadAgonesGame } from "../pod-cluster/agones-game.ts";
-import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
+import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { apiAllocator, assertPlaying, type Match, send, serversOf, untilReady } from "../pod-cluster/games.ts";
+import { apiAllocator, assertPlaying, type Match, send, untilReady } from "../pod-cluster/games.ts";
 import { loadNativeGame, type NativeFleetOptions, nativeFleet, RESTRICTED } from "../pod-cluster/native-game.ts";
 import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
-import { buildPreviousRelease, LAST_WITHOUT_REUSE, type PreviousRelease } from "../pod-cluster/previous-releases.ts";
-import { loadImages } from "../pod-cluster/start.ts";
 import { loadTeeworlds, TEEWORLDS, teeworldsFleet } from "../pod-cluster/teeworlds.ts";
 
 const MODES = ["sidecar", "node"] as const;
@@ -150,101 +145,3 @@ describe("under the restricted Pod Security level", () => {
     await retry(async () => expect(await cluster.kubectl("get", "pods")).toMatch(/^stuck-.*Init:\w*ImagePull/m));
   });
 });
-
-test("a Helm rollback to 0.3.0 ends no match, and each reusing server ends after its next", async () => {
-  const release = LAST_WITHOUT_REUSE;
-  const settle = async (): Promise<void> => {
-    await cluster.untilServing();
-    await cluster.kubectl("rollout", "status", "daemonset", `--namespace=${SYSTEM}`, "--timeout=240s");
-    await retry(async () => expect(await cluster.kubectl("get", "pods", "-n", SYSTEM)).not.toContain("Terminating"));
-  };
-  await cluster.reset();
-  buildPreviousRelease(release);
-  // The release's images may have the same tag as the current ones.
-  const old = await importUnderRegistry(release);
-  const values = [`--values=${TEST_VALUES}`, `--set=${NODE_SDK_VALUES}`, `--set=agones.image.registry=${old}`];
-  await cluster.helm("install", RELEASE, release.chart, "--create-namespace", ...values);
-  await settle();
-  const images = `--set=agones.image.registry=localhost,agones.image.tag=${DEFAULT_TAG}`;
-  await cluster.helm("upgrade", RELEASE, CHART, "--reuse-values", images);
-  await settle();
-
-  // A write after the rollback shows the sidecar that the field is gone, so the quiet matches make none.
-  const cases = MODES.flatMap((sdkServer) =>
-    ["SHUTDOWN", "EXIT"].flatMap((ending) =>
-      [true, false].map((isQuiet) => ({
-        sdkServer,
-        ending,
-        isQuiet,
-        name: `${sdkServer}-${ending}-${isQuiet}`.toLowerCase(),
-      })),
-    ),
-  );
-  await cluster.apply(
-    ...cases.map(({ name, sdkServer }) => nativeFleet(name, 1, { sdkServer, maxMatches: 100, spec: { health } })),
-  );
-  const matches = [];
-  for (const each of cases) {
-    await send(await allocate(each.name), "SHUTDOWN");
-    const match = await allocate(each.name);
-    expect(runOf(await serverOf(match))).toBe(2);
-    matches.push({ ...each, match, game: await send(match, "WHO") });
-  }
-
-  const launch = { when: "Allocated", readyOnPort: "default" };
-  const withoutSdk = { spec: { health, launch }, game: { env: [{ name: "NO_SDK", value: "1" }] } };
-  await loadAgonesGame(cluster.sandbox);
-  await cluster.apply(
-    ...MODES.map((sdkServer) => nativeFleet(`launch-${sdkServer}`, 1, { ...withoutSdk, sdkServer })),
-    agonesGameFleet("forwarded", 1, { sdkServer: "node-localhost" }),
-  );
-  const others = await Promise.all(["launch-sidecar", "launch-node", "forwarded"].map((name) => allocate(name)));
-  for (const match of others) await retry(() => assertPlaying(cluster, match));
-  // The changelog's step, which leaves the earlier release no server without a game.
-  const launchFleets = MODES.map((sdkServer) => `launch-${sdkServer}`);
-  for (const name of launchFleets) {
-    const states = async () => (await serversOf(cluster, name)).map(({ status }) => status?.state).sort();
-    await cluster.kubectl("scale", `fleet/${name}`, "--replicas=2");
-    await retry(async () => expect(await states()).toEqual(["Allocated", "Ready"]), 90_000);
-    await cluster.kubectl("scale", `fleet/${name}`, "--replicas=0");
-    await retry(async () => expect(await states()).toEqual(["Allocated"]), 90_000);
-  }
-
-  await cluster.helm("rollback", RELEASE);
-  await settle();
-  for (const match of others) await retry(() => assertPlaying(cluster, match), 60_000);
-  await sleep(HEALTH_TIMEOUT_MS);
-  for (const match of others) {
-    await assertPlaying(cluster, match);
-    await send(match, "SHUTDOWN");
-  }
-  for (const match of others) await isRemoved(match);
-  for (const name of launchFleets) await retry(async () => expect(await serversOf(cluster, name)).toEqual([]));
-  // The earlier release refuses the fleet's new servers until the annotation changes.
-  expect(await serversOf(cluster, "forwarded")).toEqual([]);
-  await cluster.apply(agonesGameFleet("forwarded", 1, { sdkServer: "sidecar" }));
-  await assertPlaying(cluster, await allocate("forwarded"));
-
-  for (const { name, match, game, isQuiet, ending } of matches) {
-    expect([await send(match, "WHO"), (await serverOf(match)).status?.state], name).toEqual([game, "Allocated"]);
-    if (!isQuiet) await assertPlaying(cluster, match);
-    await send(match, ending);
-  }
-  for (const { name, match } of matches) {
-    await isRemoved(match);
-    await assertPlaying(cluster, await allocate(name));
-    expect((await serversOf(cluster, name)).map(({ spec }) => spec.reuse)).toEqual([undefined]);
-  }
-});
-
-/** Imports a release's images under another registry, which it returns, and leaves the current images their names. */
-async function importUnderRegistry({ images, version }: PreviousRelease): Promise<string> {
-  const { sandbox } = cluster;
-  const registry = "released.invalid";
-  sandbox.ctr("images", "import", images);
-  for (const name of sandbox.ctr("images", "list", "--quiet").split("\n"))
-    if (name.startsWith("localhost/stadion-") && name.endsWith(`:${version}`))
-      sandbox.ctr("images", "tag", "--force", name, name.replace("localhost", registry));
-  await loadImages(sandbox, await buildImages());
-  return registry;
-}

@@ -14,15 +14,13 @@ import { loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import type { Rule } from "#check/judge.ts";
 import { reportText } from "#check/report-text.ts";
-import type { CheckResult } from "#check/results.ts";
 import { ROOT } from "#tests/conformance/workspace.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { ALLOCATOR_VALUES } from "#tests/kubernetes/pod-cluster/allocator-flags.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASES } from "#tests/kubernetes/pod-cluster/previous-releases.ts";
+import { buildLastRelease, LAST_RELEASE as FROM } from "#tests/kubernetes/pod-cluster/last-release.ts";
 import { NODE_NAME } from "#tests/kubernetes/pod-cluster/sandbox.ts";
 import { startWorkers } from "#tests/kubernetes/pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts";
@@ -41,9 +39,7 @@ const VALUES = [
     (component) => `agones.${component}.nodeSelector.kubernetes\\.io/hostname=${NODE_NAME}`,
   ),
 ].join();
-const FROM = PREVIOUS_RELEASES[0] ?? assert.fail("there is no earlier release");
-/** A reused game of that release sees its server's last allocation, and its Pod outlasts the upgrade. */
-const BROKEN_BEFORE: Rule = "a game inherits nothing from the last match";
+
 const UPGRADE = { minutes: 2.5, rate: 1.4 };
 /** A shorter run says nothing about growth. In a longer one, the second half has no fault that restarts a component. */
 const MIN_MINUTES_FOR_TRENDS = 30;
@@ -81,18 +77,14 @@ function fail(problem: string): void {
   log(`PROBLEM: ${problem}`);
 }
 
-async function judgeReports(checks: readonly RunningCheck[], excused?: Rule): Promise<void> {
-  const isExcused = ({ findings, failures }: CheckResult): boolean =>
-    failures > 0 && failures === findings.filter(({ cause }) => excused && cause.includes(excused)).length;
+async function judgeReports(checks: readonly RunningCheck[]): Promise<void> {
   for (const check of checks) {
     const report = await check.report;
     if (report) log(`${check.name}\n${reportText(report)}\n`);
     else fail(`${check.name} has no report`);
     matches += report?.matches.finished ?? 0;
     for (const each of report?.checks ?? [])
-      if (isExcused(each)) log(`${check.name}: the failures of "${each.name}" are a known bug of ${FROM.version}`);
-      else if (each.result !== "Passed" && each.result !== "Skipped")
-        fail(`${check.name}: ${each.name} ${each.result}`);
+      if (each.result !== "Passed" && each.result !== "Skipped") fail(`${check.name}: ${each.name} ${each.result}`);
   }
 }
 
@@ -108,7 +100,7 @@ async function playThroughUpgrade(target: Target): Promise<void> {
   await cluster.kubectl("rollout", "status", "daemonset", `--namespace=${SYSTEM}`, "--timeout=5m");
   log("Upgraded");
   for (const { name, isPlaying } of checks) if (!isPlaying) fail(`${name} did not play until the end of the upgrade`);
-  await judgeReports(checks, BROKEN_BEFORE);
+  await judgeReports(checks);
   await saveClusterState(cluster, "upgrade");
 }
 
@@ -181,7 +173,7 @@ if (process.env.STADION_CLUSTER) {
   log([`${problems.length > 0 ? "Failed" : "Passed"} after ${matches} matches`, ...problems].join("\n  "));
   process.exit(problems.length > 0 ? 1 : 0);
 } else {
-  buildPreviousRelease(FROM);
+  buildLastRelease();
   const again = [process.execPath, import.meta.filename, ...process.argv.slice(2)];
   process.exitCode = await withTemporaryCluster((sandbox) => runAttached(sandbox, again));
 }

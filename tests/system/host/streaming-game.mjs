@@ -3,7 +3,17 @@
  * shutting down. Its argument says what it does when a stream ends: `ignore`, `reopen`, or `exit` like Agones' example game.
  */
 import { createSocket } from "node:dgram";
+import { connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import AgonesSDK from "@google-cloud/agones-sdk";
+
+// Agones' SDK knows only localhost. With this second argument, it reaches a node SDK server without the forwarder.
+const { AGONES_SDK_GRPC_HOST: sdkHost, AGONES_SDK_GRPC_PORT: sdkPort } = process.env;
+if (process.argv[3] === "remote")
+  createServer((own) => pipeline(own, connect(Number(sdkPort), sdkHost), own, () => {})).listen(
+    Number(sdkPort),
+    "127.0.0.1",
+  );
 
 const mode = process.argv[2];
 const sdk = new AgonesSDK();
