@@ -126,7 +126,7 @@ func exchange(ctx context.Context, address, query string) (string, error) {
 	case status == 200:
 		return order, nil
 	case status == 404:
-		// An earlier release, which reuses no server.
+		// An SDK server without this route reuses no server.
 		return "exit", errors.New("status 404")
 	default:
 		return "wait", fmt.Errorf("status %d", status)

@@ -59,7 +59,7 @@ const REASONS_BY_CODE: Readonly<Partial<Record<FailureCode, Reason>>> = {
   PermissionDenied: "PERMISSION_DENIED",
 };
 
-/** Earlier releases send no reasons, and recognize these errors by their messages. */
+/** A peer that sends no reasons recognizes these errors by their messages. */
 const OVERLOAD_PREFIX = "too many ";
 const TOO_MANY_KEYS = `${OVERLOAD_PREFIX}new idempotency keys`;
 const NO_KEYS =

@@ -30,7 +30,7 @@ import { copiedCommand, resolveInCopy } from "./copied-build.ts";
 async function setUp() {
   const cli = await openCommandLine();
   const { client, dataDir, agent } = cli;
-  agent.running = { pid: 1, version: "1.0.0", ready: true, copiesBuilds: true };
+  agent.running = { pid: 1, version: "1.0.0", ready: true };
   const [before, home, store] = [process.cwd(), join(dataDir, "my game"), snapshotsFolder(dataDir)];
   mkdirSync(join(home, "build"), { recursive: true });
   process.chdir(home);
@@ -352,11 +352,11 @@ test("an older agent is given no copied build, and could not start in one", asyn
   const { cwd = "." } = (await mapping()) ?? {};
   expect(existsSync(cwd)).toBe(false);
   agent.running = { pid: 1, version: "0.6.0", ready: true };
-  expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("(0.6.0) cannot copy") });
+  expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("but is 0.6.0") });
   await run("init lobby --image lobby:1 --copy build -- ./game");
   expect(await run("apply -f fleet.yaml")).toMatchObject({
     code: 1,
-    err: expect.stringContaining("(0.6.0) cannot copy"),
+    err: expect.stringContaining("but is 0.6.0"),
   });
   agent.running = undefined;
   expect((await release()).code).toBe(ACCEPTED);
@@ -425,7 +425,7 @@ test("the collector leaves snapshots that are put back before their backup is re
   expect(fresh.maps()).toEqual(["one"]);
 });
 
-test("the collector takes over the snapshots of a backup, or of version 0.7.0", async () => {
+test("the collector takes over the snapshots that have no claim, as after a restore", async () => {
   const { release, run, dataDir, maps, collect } = await setUp();
   await release();
   rmSync(join(dataDir, "snapshot-claims"), { recursive: true });
@@ -464,7 +464,7 @@ test("a link keeps its target if that has .. after another link", async () => {
   symlinkSync("disk/game", "game");
   for (const name of ["old-saves", "saves"]) symlinkSync(`${home}/game/../${name}`, `build/${name}`);
   const { entries } = await scanBuild(join(home, "build"), { dataDir });
-  // The first one works only in a copy, as it did in version 0.7.0.
+  // The first one works only in a copy.
   expect(entries.flatMap(({ target }) => target ?? [])).toEqual([`${home}/old-saves`, `${home}/disk/saves`]);
 });
 

@@ -2,6 +2,7 @@
 import { homedir } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { resolveCommand } from "#local/resolve-command.ts";
+import { refuseOldAgent } from "#local/upgrade/old-releases.ts";
 import { statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
@@ -68,12 +69,7 @@ export function resolveInCopy(
   return [inBuild(folder, found) ?? found, ...args];
 }
 
-/** Throws `StadionError` if the running node agent could start no server of a copied build. */
-export async function requireCopyingAgent({ agent, commandPrefix }: Session): Promise<void> {
-  const identity = await agent.identity().catch(() => undefined);
-  if (identity && !identity.copiesBuilds)
-    throw new StadionError(
-      "Refused",
-      `the running node agent (${identity.version}) cannot copy builds. Restart the cluster with this version, and wait until "${commandPrefix} status" shows no pending upgrade`,
-    );
+/** Throws `StadionError` if the running node agent may ignore a fleet's folder or snapshot. */
+export async function requireCopyingAgent({ agent }: Session): Promise<void> {
+  refuseOldAgent(await agent.identity().catch(() => undefined));
 }

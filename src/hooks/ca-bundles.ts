@@ -1,9 +1,8 @@
 /** Tells the API server which CA to trust when it calls the webhooks and the allocation API. */
 
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
-import { isForbidden, unlessNotFound } from "#api/meta/status.ts";
+import { unlessNotFound } from "#api/meta/status.ts";
 import type { Client, Patch } from "#kube/client.ts";
-import type { Logger } from "#runtime/logger.ts";
 
 /** An object of the chart, and the names of the fields that the Job has added to it. */
 export interface CompletedObject {
@@ -13,7 +12,7 @@ export interface CompletedObject {
 }
 
 export async function setCaBundles(
-  { client, log }: { readonly client: Client; readonly log: Logger },
+  client: Client,
   { patchWebhooks, patchApiService }: { readonly patchWebhooks: boolean; readonly patchApiService: boolean },
   caBundle: string,
 ): Promise<CompletedObject[]> {
@@ -32,11 +31,8 @@ export async function setCaBundles(
     await setWebhook("Validating", "agones-validation-webhook");
     await setWebhook("Mutating", "agones-mutation-webhook");
     await setWebhook("Mutating", "zzz-agones-mutation-webhook");
-    // The chart can leave this one out, and a role written for an earlier release does not name it. Nothing depends on it.
-    await unlessNotFound(setWebhook("Mutating", "agones-managed-fields-webhook")).catch((error: unknown) => {
-      if (!isForbidden(error)) throw error;
-      log.warn({ error }, "Game Pods keep their field tracking, because the webhook that clears it has no CA bundle");
-    });
+    // The chart can leave this one out.
+    await unlessNotFound(setWebhook("Mutating", "agones-managed-fields-webhook"));
   }
   if (patchApiService) {
     const type = clusterResource("apiregistration.k8s.io", "APIService");

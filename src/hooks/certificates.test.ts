@@ -132,31 +132,28 @@ test("a renewal step can be repeated, skipped or abandoned", async () => {
   expect(renewed.secrets.flatMap(Object.values).filter((value) => old.has(value))).toEqual([]);
 });
 
-test.each(["NotFound", "Forbidden"] as const)(
-  "the APIService gets its CA bundle although the optional webhook is %s",
-  async (reason) => {
-    const { context } = await setUp({ webhook: { "server.crt": btoa("theirs") } });
-    const patched: string[] = [];
-    const patch = async (_type: unknown, _namespace: string, name: string) => {
-      if (name === "agones-managed-fields-webhook") throw statusError(reason, "refused");
-      patched.push(name);
-      return { metadata: { name } };
-    };
-    const client: Client = new Proxy(context.client, {
-      get: (target, name) => (name === "patch" ? patch : Reflect.get(target, name).bind(target)),
-    });
-    await ensureCertificates(
-      { ...context, client },
-      {
-        namespaces: "",
-        allocatorHosts: "",
-        webhookSecret: "webhook",
-        patchWebhooks: true,
-        patchApiService: true,
-        renewClients: "none",
-        renewServers: "none",
-      },
-    );
-    expect(patched).toContain("v1.allocation.agones.dev");
-  },
-);
+test("the APIService gets its CA bundle although the optional webhook is missing", async () => {
+  const { context } = await setUp({ webhook: { "server.crt": btoa("theirs") } });
+  const patched: string[] = [];
+  const patch = async (_type: unknown, _namespace: string, name: string) => {
+    if (name === "agones-managed-fields-webhook") throw statusError("NotFound", "missing");
+    patched.push(name);
+    return { metadata: { name } };
+  };
+  const client: Client = new Proxy(context.client, {
+    get: (target, name) => (name === "patch" ? patch : Reflect.get(target, name).bind(target)),
+  });
+  await ensureCertificates(
+    { ...context, client },
+    {
+      namespaces: "",
+      allocatorHosts: "",
+      webhookSecret: "webhook",
+      patchWebhooks: true,
+      patchApiService: true,
+      renewClients: "none",
+      renewServers: "none",
+    },
+  );
+  expect(patched).toContain("v1.allocation.agones.dev");
+});

@@ -217,7 +217,7 @@ async function publishWebhookCa(
 ): Promise<CompletedObject[]> {
   if (!settings.webhookSecret) return [];
   const { data = {} } = await context.client.get(SECRETS, context.namespace, settings.webhookSecret);
-  return setCaBundles(context, settings, trustBundle(data, { anchors: WEBHOOK_ANCHORS }));
+  return setCaBundles(context.client, settings, trustBundle(data, { anchors: WEBHOOK_ANCHORS }));
 }
 
 /** Secret data for a certificate with a CA of its own. The CA's key is discarded. */

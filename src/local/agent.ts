@@ -15,7 +15,7 @@ export interface AgentPort {
   matches(): Promise<readonly LoggedMatch[]>;
   /**
    * `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period.
-   * With `upgrade`, it rejects with `Conflict` if a game has just begun a match. Agents of 0.11.0 and earlier stop regardless.
+   * With `upgrade`, it rejects with `Conflict` if a game has just begun a match. An agent of 0.11.0 stops regardless.
    */
   stop(keep: "servers" | "none", options?: { readonly now?: boolean; readonly upgrade?: boolean }): Promise<void>;
 }
@@ -23,17 +23,13 @@ export interface AgentPort {
 export interface AgentIdentity {
   readonly pid: number;
   readonly version: string;
-  /** Distinguishes builds that have the same version. Older agents omit it. */
+  /** Distinguishes builds that have the same version. */
   readonly build?: string;
-  /** The agent's arguments. Older agents omit them. */
+  /** The agent's arguments. */
   readonly settings?: readonly string[];
   readonly ready: boolean;
   /** Set while it is stopping its game servers, after which it exits. */
   readonly stopping?: true;
-  /** Agents of 0.6.0 and earlier cannot start a copied build, and omit this. */
-  readonly copiesBuilds?: true;
-  /** Agents of 0.8.0 and earlier run an image from the same folder for every fleet, and omit this. */
-  readonly separatesFolders?: true;
 }
 
 /** A process of a pod. */
@@ -56,7 +52,7 @@ export interface AgentEndedPod {
   readonly kind: "failedMatch" | "match" | "failed" | "other";
   /** Milliseconds since the epoch. */
   readonly endedAt?: number;
-  /** Of its game server. Logs that an earlier release kept lack these. */
+  /** Of its game server. A stored log can lack these. */
   readonly serverUid?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;

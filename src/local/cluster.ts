@@ -17,6 +17,7 @@ import { sdkPortsBeside } from "./sdk-ports.ts";
 import { DEFAULT_ALLOCATOR_PORT, DEFAULT_METRICS_PORT, PREFER_DEFAULT_PORT } from "./service-endpoints.ts";
 import { Supervisor } from "./supervisor/supervisor.ts";
 import { AgentHandover } from "./upgrade/agent-handover.ts";
+import { refuseOldGames } from "./upgrade/old-releases.ts";
 
 export interface ClusterOptions {
   readonly installation: Installation;
@@ -75,6 +76,11 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
   if (options.nodeAddress !== undefined) await checkResolves(options.nodeAddress);
 
   const folder = await openDataFolder(options.dataDir);
+  if (!folder.isNew)
+    await refuseOldGames(folder.path).catch((error: unknown) => {
+      folder.release();
+      throw error;
+    });
   // The agent may need the token before the control plane is up. The control plane reports a token that is unusable.
   if (usesNamedPipes()) await apiToken(folder.path).catch(() => {});
   if (folder.lostDatabase !== undefined)

@@ -123,12 +123,11 @@ export async function assignMapping(assignment: Assignment, context: ApplyContex
   const apart = new Map(preview.apart);
   for (const other of preview.apart.keys()) if (await assignment.isJoining?.(other)) apart.delete(other);
   const [other] = apart;
-  if (other) {
-    const conflict = `fleet ${other[0]} has image ${image} from ${sourceFolder(other[1])}`;
-    if (!context.isNamed && preview.shared !== mapping)
-      throw new StadionError("Refused", `${conflict}. Give this fleet a name, or its image a new tag`);
-    await context.beforeSecondFolder?.(conflict);
-  }
+  if (other && !context.isNamed && preview.shared !== mapping)
+    throw new StadionError(
+      "Refused",
+      `fleet ${other[0]} has image ${image} from ${sourceFolder(other[1])}. Give this fleet a name, or its image a new tag`,
+    );
   if (context.dryRun) return { ...preview, apart };
   await assignment.keep?.();
   await changeImages(client, async (stored) => {

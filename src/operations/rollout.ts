@@ -109,7 +109,7 @@ export async function undoRollout(client: Client, fleet: Fleet, revision: Revisi
 export async function setPaused(client: Client, fleet: Fleet, paused: boolean): Promise<Fleet> {
   if ((fleet.spec.paused ?? false) === paused) return fleet;
   const changed = await patchFleet(client, fleet, { spec: { paused: paused || null } });
-  // An older CRD drops the field without an error.
+  // Agones' CRD drops the field without an error.
   if (paused && !changed.spec.paused)
     throw refused(fleet, "cannot be paused: this cluster's Fleet CRD has no spec.paused; upgrade Stadion");
   return changed;

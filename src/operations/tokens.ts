@@ -23,7 +23,7 @@ export async function createToken(
     ...(permissions.length > 0 && { permissions: [...new Set(permissions)] }),
     ...(expiresAt !== undefined && { expiresAt: timeText(Math.ceil(expiresAt / 1000) * 1000) }),
   };
-  const stored = await client
+  await client
     .create(ALLOCATORTOKENS, { apiVersion: `${group}/${version}`, kind, metadata: { name }, spec })
     .catch((cause: unknown) => {
       if (!isAlreadyExists(cause)) throw cause;
@@ -31,7 +31,6 @@ export async function createToken(
         cause,
       });
     });
-  checkPermissions(stored, permissions);
   return token;
 }
 
@@ -43,18 +42,8 @@ export async function copyToken(
   const existing = await unlessDeleted(target.get(ALLOCATORTOKENS, "", name));
   if (existing && existing.spec.sha256 !== spec.sha256)
     throw new StadionError("Refused", `the other cluster has a different token named ${name}: revoke it there first`);
-  const stored = await (existing
+  await (existing
     ? target.update(ALLOCATORTOKENS, { ...existing, spec })
     : target.create(ALLOCATORTOKENS, { apiVersion, kind, metadata: { name }, spec }));
-  checkPermissions(stored, spec.permissions);
   return existing ? "updated" : "copied";
-}
-
-/** The definition of an earlier release drops the field without a word. */
-function checkPermissions({ metadata, spec }: AllocatorToken, wanted: readonly TokenPermission[] = []): void {
-  if (wanted.length > 0 && !spec.permissions)
-    throw new StadionError(
-      "Refused",
-      `the cluster stored the token ${metadata.name} without its permissions: revoke it there, and upgrade Stadion`,
-    );
 }

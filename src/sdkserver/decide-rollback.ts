@@ -43,7 +43,7 @@ export function isRolledBack(stored: GameServer, memory: Memory): boolean {
   const id = allocationIdOf(stored.metadata.annotations);
   const isSameAllocation = id === allocationIdOf(seen.metadata.annotations);
   if (stored.status?.state === "Allocated" && !isSameAllocation) return isEarlierAllocation(stored, memory, order);
-  // A reset by an allocator leaves the SDK server's mark as it is. An earlier release's CRD hides `reuse`.
+  // A reset by an allocator leaves the SDK server's mark as it is. Agones' CRD hides `reuse`.
   if (order < 0 || (stored.spec.reuse && runOf(stored) < runOf(seen))) return true;
   if (seen.status?.state !== "Allocated") return false;
   if (!isSameAllocation) return id === (memory.idleId ?? id) || isEarlierAllocation(stored, memory, order);

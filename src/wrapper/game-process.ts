@@ -9,7 +9,7 @@ import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import { ChildGame } from "#runtime/games/child-game.ts";
 import { childrenOf, isGone } from "#runtime/games/process-tree.ts";
 import {
   ASSUMED_GRACE_MS,
@@ -304,9 +304,9 @@ function killGroupWithWrapper(game: ChildProcess, exited: Promise<unknown>): voi
 /** Unlike `process.title`, this keeps the command line. */
 function nameProcess(): void {
   try {
-    if (process.platform === "linux") writeFileSync("/proc/self/comm", WRAPPER_NAME);
+    if (process.platform === "linux") writeFileSync("/proc/self/comm", "stadion-wrap");
   } catch {
-    // Only the local node agent needs the name, and it cannot run without /proc.
+    // Only the node agent of 0.11.0 needs the name, and it cannot run without /proc.
   }
 }
 

@@ -11,7 +11,7 @@ const digest = (text: string): string => hash("sha256", text).slice(0, 40);
 
 export type RequestHashes = Pick<AllocationKeySpec, "requestHash" | "unorderedHash">;
 
-/** Earlier releases read only `requestHash`, which depends on the order of values. */
+/** A record can have only `requestHash`, which depends on the order of values. */
 export function requestHashes(spec: GameServerAllocationSpec): RequestHashes {
   const [ordered, unordered] = [requestHash(spec), requestHash(withSortedValues(spec))];
   return { requestHash: ordered, ...(unordered !== ordered && { unorderedHash: unordered }) };

@@ -1,11 +1,10 @@
 /** The filter `freeSeats` of `ListMatches`. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
-import type { ListMatchesRequest, ListMatchesResponse } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import type { ListMatchesRequest } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { own } from "#rules/allocation/selectors.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { ELIGIBILITY, eligibilityOf } from "#rules/gameserver/eligibility.ts";
-import { type Handler, reasonOf } from "./service.ts";
 
 interface Seats {
   readonly count: number;
@@ -34,16 +33,3 @@ export function offeredSeats(server: GameServer, name: string): Seats | undefine
   const list = own(server.status?.lists, name);
   return list && { count: list.values?.length ?? 0, capacity: Number(list.capacity ?? 0n) };
 }
-
-/** Lists another cluster's matches. An earlier release refuses the filter, so its page is filtered here. */
-export const filteringFreeSeats =
-  (list: Handler<"listMatches">): Handler<"listMatches"> =>
-  (request, call) =>
-    list(request, call).catch(async (error: unknown): Promise<ListMatchesResponse> => {
-      if (reasonOf(error) !== "INVALID_REQUEST" || request.freeSeats === 0) throw error;
-      const page = await list({ ...request, freeSeats: 0, list: "" }, call);
-      return {
-        ...page,
-        matches: page.matches.filter(({ lists }) => hasFreeSeats(request, (name) => own(lists, name))),
-      };
-    });

@@ -66,7 +66,7 @@ export async function findProcessor(
     await stream.checkHealth(limit);
     if (stream.isLeader) return stream;
     if (!acceptsStandby) throw new Error("not the leader");
-    // A standby pulls only if it can allocate. Those of Agones, and of Stadion up to 0.6.0, never do.
+    // A standby pulls only if it can allocate. Those of Agones never do.
     const [isAccepted] = await Promise.all([stream.accepted, clock.sleep(HEAD_START_MS, limit)]);
     if (!isAccepted) throw new Error("not serving");
     return stream;

@@ -43,7 +43,7 @@ export class ProcessorStream {
   readonly outbox = new Outbox();
   /** The processor has asked for a batch, and has not had it yet. */
   isPulled = false;
-  /** False for an earlier release, or Agones. */
+  /** False for Agones. */
   servesJoins = false;
   /** The result of the last health check. A leader ends its streams when it loses the lease. */
   isLeader = false;

@@ -37,7 +37,7 @@ export function followingOf({ multiClusterSetting }: GameServerAllocationSpec): 
   return value === undefined ? {} : { followsMatch: true, nonce: value.slice(0, 32), generation };
 }
 
-/** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
+/** Such a request follows no pin, because two clusters can each pin one key to the other. A confirmation has a mark of its own. */
 export const isForwarded = (spec: GameServerAllocationSpec): boolean =>
   spec.selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined || hasForwardedLabel(spec);
 

@@ -204,7 +204,7 @@ function classify(error: ConnectError): Failed {
   return isPolicy ? { ...outcome, failure: { ...outcome.failure, info: { reason: "BAD_POLICY" } } } : outcome;
 }
 
-/** This is all that Agones, earlier releases and proxies tell. */
+/** This is all that Agones and proxies tell. */
 function byCodeAndText({ code, rawMessage, metadata }: ConnectError): Failed {
   // The code for "no server" is configurable, but its text is not.
   if (rawMessage === NO_SERVER) return EMPTY;

@@ -97,7 +97,7 @@ function unavailableHome({ spec, isClient, silentHome }: RequestFacts): Partial<
   const cluster = silentHome();
   if (cluster === undefined) return undefined;
   const message = `the match may be in cluster ${quoted(cluster)}, which is unavailable`;
-  // With any other status, a client of 0.5.0 or earlier would use up its retries.
+  // With any other status, a client that does not know the reason would use up its retries.
   return { ...(isClient && noServer("UnAllocated")), info: { reason: "UNAVAILABLE", metadata: { cluster, message } } };
 }
 

@@ -72,7 +72,7 @@ function defaultPort(port: GameServerPort, container: string | undefined): GameS
   });
 }
 
-/** A game without an SDK sends no pings. This is stored in `health`, because a rollback to 0.3.0 removes `launch`. */
+/** A game without an SDK sends no pings. This is stored in `health`, because a switch back to Agones removes `launch`. */
 function healthOf({ health = {}, launch }: GameServerSpec): Health {
   return launch?.readyOnPort === undefined ? health : filled(health, { disabled: true });
 }

@@ -113,7 +113,7 @@ const AllocationDemandSpec = Type.Object({
   recent: Type.Optional(
     ArrayOf(RecentRequests, { description: "The calls of the last five minutes, grouped by their outcome." }),
   ),
-  // The CLI of 0.3.0 would count these as refusals if they were in `recent`.
+  // These are not in `recent`, whose entries all count as refusals.
   otherRecent: Type.Optional(
     ArrayOf(RecentRequests, { description: "The retries and unknown callers of that time, which are not calls." }),
   ),

@@ -13,7 +13,7 @@ export const MAX_TOKEN_NAMESPACES = 100;
 
 export const isToken = (text: string): boolean => /^stadion_[0-9a-f]{64}$/.test(text);
 
-/** It is a permission and not a field, so that an earlier release refuses the token instead of storing it with more rights. */
+/** It is a permission and not a field, so that a CRD without it refuses the token instead of storing it with more rights. */
 export const READ_ONLY = "read-only";
 export type TokenPermission = Permission | typeof READ_ONLY;
 

@@ -53,7 +53,7 @@ export interface Launch {
   readonly replacements: Readonly<Record<string, string>>;
   /** Asks for reports on what listens on this port. */
   readonly port?: number | undefined;
-  /** Without it, the runner guesses. Runners of 0.5.0 and earlier ignore it. */
+  /** Without it, the runner guesses. */
   readonly stopTarget?: StopTarget | undefined;
   /** In place of SIGTERM, also when the container is told to stop. */
   readonly stopSignal?: StopSignal | undefined;
@@ -89,7 +89,7 @@ const RUN_MARKER = /stadion-runner: run (\d+)(?:\n|$)/g;
 
 /**
  * Leaves out what earlier runs in the same container have printed. `run` is the server's run, if known.
- * A marker after other text may be a player's chat, but 0.5.0's runner also prints it after an unfinished line.
+ * A marker after other text may be a player's chat, but the oldest runners also print it after an unfinished line.
  * It counts unless its number rules it out, because hiding output is better than showing another match's.
  */
 export function lastRunOutput(output: string, run?: number): string {

@@ -34,7 +34,7 @@ export async function prepare(session: Session, client: Reader, flags: PrepareFl
     throw new StadionError(
       "Usage",
       `cannot read the ConfigMap ${CONFIG_MAP} in namespace ${namespace}: choose a game namespace with --namespace. ` +
-        "On Agones, or Stadion 0.4.0 and earlier, pass this release's stadion-simple-game-server as --image",
+        "On Agones, pass this release's stadion-simple-game-server as --image",
     );
   const { terminal, interrupted } = session;
   terminal.err(

@@ -24,7 +24,6 @@ test.each<[string, Reply[], Record<string, Reply>, object]>([
   ["a new match with the ID", [on("a"), on("b")], { a: ended("a", "Failed") }, { matchUid: "a", outcome: "Failed" }],
   ["a restart that leaves a record", [on("a"), MISS], { a: ended("a", "Failed") }, { outcome: "Failed" }],
   ["a restart that leaves nothing", [on("a"), MISS], {}, { matchUid: "a", outcome: "Unknown" }],
-  ["an earlier release", [on("a"), { ...on("a"), state: "Ended", endReason: "Completed" }], {}, { outcome: "Unknown" }],
   ["a match that never ran", [MISS], {}, { error: "no such match" }],
   ["a cluster that is not running", [LOST], {}, { error: "connection refused" }],
   ["a refusal", [on("a"), statusError("Forbidden", "forbidden")], {}, { error: "forbidden" }],

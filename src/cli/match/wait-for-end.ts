@@ -31,9 +31,6 @@ export async function waitForEnd(request: Names, options: WaitOptions): Promise<
     try {
       const match = await lookUp(request, running, options);
       if (match.outcome) return match;
-      // An earlier release has neither field, and may call a crash Completed.
-      if (match.state === "Ended" && !match.endCause && match.endReason !== "Replaced")
-        return { ...match, outcome: "Unknown", endCause: match.endReason ?? "" };
       if (match.state !== "Ended") running = match;
       isFailing = false;
     } catch (error) {

@@ -46,9 +46,8 @@ export interface AgentIdentity {
   readonly ready: boolean;
   /** Set while it is stopping its Pods, after which it exits. */
   readonly stopping?: true;
-  /** Agents of 0.6.0 and earlier cannot start a copied build, and omit this. */
+  /** The CLI of 0.11.0 requires these two. */
   readonly copiesBuilds?: true;
-  /** Agents of 0.8.0 and earlier run an image from the same folder for every fleet, and omit this. */
   readonly separatesFolders?: true;
 }
 

@@ -33,16 +33,12 @@ function open() {
   };
 }
 
-test("holds on an older or another SDK server produce a warning that says why", () => {
+test("holds on another SDK server produce a warning that says why", () => {
   const { allocate, events } = open();
   allocate("current", "2-0badcafe.1");
   allocate("no-holds", undefined, 0);
-  allocate("older", "0badcafe.1");
   allocate("agones");
-  expect(events()).toEqual([
-    expect.stringMatching(/^Warning SeatsKept: .* is from Stadion 0.2.0 or earlier/),
-    expect.stringMatching(/^Warning SeatsKept: .* is not Stadion's/),
-  ]);
+  expect(events()).toEqual([expect.stringMatching(/^Warning SeatsKept: .* is not Stadion's/)]);
 });
 
 test("a fleet gets one warning in ten minutes", async () => {

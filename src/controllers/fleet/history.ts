@@ -107,7 +107,7 @@ async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "e
     await unlessNotFound(client.delete(CONTROLLER_REVISIONS, namespace, name));
 }
 
-/** A revision from Stadion 0.2.0 is accepted only in the encoding in which it was created. */
+/** An update of a revision is accepted only in the encoding in which it was created. */
 const update = (client: FleetOptions["client"], revision: ControllerRevision): Promise<ControllerRevision> =>
   client.update(REVISIONS_AS_GO, revision).catch((error: unknown) => {
     if (!isInvalid(error)) throw error;

@@ -23,7 +23,7 @@ export async function updateSet(client: Client, known: GameServerSet, wanted: Ga
   try {
     return await client.patch(GAMESERVERSETS, namespace, name, { type: "json", operations: changes(known, wanted) });
   } catch (error) {
-    // A failed test is reported as Invalid, and a role from an earlier release does not allow patches.
+    // A failed test is reported as Invalid, and Agones' role does not allow patches.
     if (!isInvalid(error) && !isForbidden(error)) throw error;
   }
   const { metadata, status } = await client.get(GAMESERVERSETS, namespace, name);

@@ -48,7 +48,7 @@ export function hasLostGame(gameServer: GameServer, pod: Pod, gates: Gates): boo
 }
 
 /**
- * Agones and Stadion up to 0.6.0 miss restarts in older Pods once the gate is on, so a restarted game can be hosting a match.
+ * Agones misses restarts in older Pods once the gate is on, so a restarted game can be hosting a match.
  * Only two machines' clocks can tell. If they excuse a crash by mistake, the game's next `Ready()` ends the server.
  */
 function restartedBeforeMatch(gameServer: GameServer, pod: Pod): boolean {

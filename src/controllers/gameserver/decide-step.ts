@@ -78,7 +78,7 @@ export const withState = (gameServer: GameServer, state: GameServerState): GameS
   status: { ...gameServer.status, state },
 });
 
-/** An older SDK server, or Agones', leaves the keys of the last match in place. */
+/** Agones' SDK server leaves the keys of the last match in place. */
 const asReady = (gameServer: GameServer): GameServer => transition(gameServer, { type: "End", state: "Ready" });
 
 /**

@@ -27,7 +27,7 @@ interface RequestOptions {
   readonly random?: () => number;
 }
 
-/** How long servers are created without ports after admission refused them, as earlier releases do during an upgrade. */
+/** How long servers are created without ports after admission refused them, as Agones' does during a switch. */
 const WITHOUT_PORTS_MS = 60_000;
 /** The API server ends a request after this long. */
 const LATE_CREATION_MS = 60_000;

@@ -10,12 +10,11 @@ import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { isTestServer, restartTestMs, testRunMs } from "#rules/gameserver/launch.ts";
 import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
-import { LOADED_ANNOTATION, TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { fixed, patchNodeStatus, times } from "#tests/controller-harness/release-fleets.ts";
-import { withState } from "../gameserver/decide-step.ts";
 
 const spec = { template: { spec: { ...templateOf("good").spec, launch: { when: "Allocated" as const } } } };
 const withHealth = { spec: { ...spec.template.spec, ...templateOf("good2").spec, health: {} } };
@@ -107,19 +106,6 @@ test("a first scale from zero does not wait for the probation, and a second has 
     await scale(0);
     await traffic.idle(3000);
   }
-});
-
-test("a server that 0.4.0 gave a test run becomes Ready, and stays", async () => {
-  const { world, traffic } = await fixed(1, options);
-  const [server] = (await world.servers()) as [GameServer];
-  await world.api.client.update(
-    GAMESERVERS,
-    withState(annotate(server, { [TEST_RUN_ANNOTATION]: "30" }), "RequestReady"),
-  );
-  await traffic.idle(60_000, 5000);
-  expect(await world.servers()).toMatchObject([
-    { metadata: { name: server.metadata.name }, status: { state: "Ready" } },
-  ]);
 });
 
 test.each([

@@ -125,7 +125,7 @@ class ReuseReconciler {
     }
   }
 
-  /** Does what the game's `Shutdown()` would. The SDK server does so too, unless it has restarted or is from an earlier release. */
+  /** Does what the game's `Shutdown()` would. The SDK server does so too, unless it has restarted. */
   async #endRun(server: GameServer): Promise<undefined> {
     const { client, clock } = this.#options;
     const ended: GameServer =

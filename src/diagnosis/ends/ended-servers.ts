@@ -36,7 +36,7 @@ export function recordMatcher(selector: string): (record: GameServerRecord) => b
   return ({ metadata, spec }) => matches({ ...labelsOf(spec), ...metadata.labels });
 }
 
-/** A log that an earlier release kept does not name its server's UID. */
+/** A kept log can lack its server's UID. */
 export const isLogOf = (log: AgentEndedPod, name: string, uid: string | undefined): boolean =>
   log.name === name && (!log.serverUid || !uid || log.serverUid === uid);
 

@@ -29,7 +29,7 @@ export interface MatchName {
 interface Trace {
   readonly state: string;
   readonly gameServerName: string;
-  /** Only the server's UID, if nothing but a record of an earlier release is left. */
+  /** Only the server's UID, if nothing but a record without a match UID is left. */
   readonly matchUid: string;
   readonly fleet?: string | undefined;
   readonly region?: string | undefined;

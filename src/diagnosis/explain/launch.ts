@@ -1,8 +1,7 @@
 /** Whether a server that starts its game on allocation has a game now, which its state does not show. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { formatDuration } from "#api/meta/duration.ts";
-import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import { hasEnded } from "#rules/endings/classify.ts";
+import { isLaunching, isTestServer, launchesOnAllocation } from "#rules/gameserver/launch.ts";
 
 /** Undefined for any other server, and for one that has ended. It leaves out the parameters, which may hold a password. */
 export function describeLaunch(server: GameServer): string | undefined {
@@ -10,8 +9,5 @@ export function describeLaunch(server: GameServer): string | undefined {
   if (server.status?.state === "Allocated")
     return `the allocation has started its game, which ${isLaunching(server) ? "is still loading" : "has loaded"}`;
   if (isTestServer(server)) return "it tests a new revision with the default parameters, and will host no match";
-  const testMs = testRunMs(server);
-  if (testMs === undefined) return "no game runs until it is allocated";
-  if (isBeforeReadyCall(server)) return "its revision is new, so the game has a test run with the default parameters";
-  return `after a test run that lasts up to ${formatDuration(testMs)} past Ready, no game runs until it is allocated`;
+  return "no game runs until it is allocated";
 }

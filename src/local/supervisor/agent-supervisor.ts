@@ -6,6 +6,7 @@ import { aborted } from "#runtime/runnable.ts";
 import { type AgentIdentity, type AgentPort, isSilent } from "../agent.ts";
 import type { ClusterEvent } from "../events.ts";
 import type { Handover } from "../upgrade/agent-handover.ts";
+import { refuseOldAgent } from "../upgrade/old-releases.ts";
 import type { AgentChange } from "../upgrade/pending-upgrade.ts";
 import type { Child } from "./child.ts";
 
@@ -119,6 +120,7 @@ export class AgentSupervisor {
   async #takeOver(running: AgentIdentity | undefined, signal: AbortSignal): Promise<void> {
     const { wanted, handover, onEvent } = this.#options;
     if (!running) return this.#startChild();
+    refuseOldAgent(running);
     const { pid } = running;
     const serving = Promise.race([this.#options.serving, aborted(signal)]);
     serving.catch(() => {});

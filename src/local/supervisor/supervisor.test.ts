@@ -261,9 +261,8 @@ test("does not start a second agent while an adopted one is alive but unreachabl
 });
 
 test.each([
-  ["version", { version: "0" }],
+  ["version", { version: "0.11.0" }],
   ["build", { build: "2-0" }],
-  ["build", { build: undefined }],
   ["settings", { settings: ["--node-cpu=2"] }],
 ])("an agent with different %s is replaced and its game servers stay: %o", async (changed, difference) => {
   agent.identity = { ...AGENT, ...difference };
@@ -274,6 +273,12 @@ test.each([
   expect(eventNames()).toContain("agent told to stop, keeping servers");
   agent.identity = AGENT;
   await supervisor.stop(false, noSecondInterrupt);
+});
+
+test.each(["0.1.0", "0.9.0", "0.10.0"])("a running agent of %s is refused, and left alone", async (version) => {
+  agent.identity = { ...AGENT, version };
+  await expect(supervise(SEND_READY).start(never())).rejects.toThrow(`must be 0.11.0 or later, but is ${version}`);
+  expect(eventNames().filter((name) => !name.startsWith("control-plane"))).toEqual(["lock released"]);
 });
 
 test("keeps an outdated agent for as long as it refuses to stop", async () => {

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { SIDECAR_NAME } from "#api/agones/constants.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { openStateFolder, readHandlerStates } from "#cluster/node/state/state-folder.ts";
+import { openStateFolder } from "#cluster/node/state/state-folder.ts";
 import type { Client } from "#kube/client.ts";
 import { withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
@@ -47,7 +47,6 @@ async function open(state: JsonObject, beforePatch: (() => Promise<unknown>)[] =
       await once(socket, "connect");
       return socket;
     },
-    recorded: async () => (await readHandlerStates(folder.path, SIDECAR_NAME))[0]?.state.streams,
   };
 }
 
@@ -71,7 +70,7 @@ test("an allocation that overtakes the handover keeps the agent, and the other s
 test.each([
   ["Reserved", { streams: ["health"] }, false],
   ["Shutdown", { streams: ["health"] }, false],
-  ["Allocated", {}, false],
+  ["Allocated", { streams: ["watch"] }, false],
   ["Allocated", { streams: [] }, true],
 ] as const)("a connected game that is %s, with the journal %j, lets the agent go: %s", async (state, saved, mayGo) => {
   const { world, handover, connectGame } = await open(saved);
@@ -88,14 +87,3 @@ test("idle servers keep the agent if their fleet has opted out of moves", async 
   await world.api.client.patch(FLEETS, "default", "arena", { type: "merge", patch });
   expect(await handover.tryClose()).toBe(false);
 });
-
-test.runIf(process.platform === "linux")(
-  "a game that connected to an earlier release as it stopped is recorded",
-  async () => {
-    const { handover, connectGame, recorded } = await open({});
-    expect(await handover.hasStreams()).toBe(false);
-    await once((await connectGame()).end(), "close");
-    await handover.finish();
-    expect(await recorded()).toEqual(["health", "watch"]);
-  },
-);

@@ -20,7 +20,7 @@ import { describeNode, type NodeSettings } from "../node-agent/node-settings.ts"
 import { readNodeName } from "../node-name.ts";
 import { type Blocker, findBlockers } from "./blockers.ts";
 import { type AgentChange, readPendingUpgrade, removePendingUpgrade, writePendingUpgrade } from "./pending-upgrade.ts";
-import { recordStreams, type ServedGames, servedGames } from "./served-games.ts";
+import { type ServedGames, servedGames } from "./served-games.ts";
 
 export interface HandoverOptions {
   readonly dataDir: string;
@@ -33,8 +33,6 @@ export type Handover = Pick<AgentHandover, keyof AgentHandover>;
 
 export class AgentHandover {
   readonly #options: HandoverOptions;
-  /** Undefined unless an outdated agent was found. */
-  #games: ServedGames | undefined;
   #blocker: Blocker | undefined;
 
   constructor(options: HandoverOptions) {
@@ -74,20 +72,8 @@ export class AgentHandover {
   }
 
   /** Call before a new agent starts, while none runs. */
-  async finish(): Promise<void> {
-    const { dataDir } = this.#options;
-    const before = this.#games;
-    this.#games = undefined;
-    await removePendingUpgrade(dataDir);
-    if (!before) return;
-    // A game may have connected since the last scan. A launched game's closed connection may be that of an earlier process.
-    const unrecorded = [...(await servedGames(dataDir, "recent"))].filter(
-      ([key, game]) => !game.recordsStreams && (before.get(key)?.holdsStream || (game.holdsStream && !game.isLaunched)),
-    );
-    await recordStreams(
-      dataDir,
-      unrecorded.map(([, { podUid }]) => podUid),
-    );
+  finish(): Promise<void> {
+    return removePendingUpgrade(this.#options.dataDir);
   }
 
   /** Undoes what an earlier supervisor began, because the running agent is the wanted one again. */
@@ -112,9 +98,8 @@ export class AgentHandover {
     return this.#blocker !== undefined;
   }
 
-  async #scan(): Promise<ServedGames> {
-    this.#games = await servedGames(this.#options.dataDir);
-    return this.#games;
+  #scan(): Promise<ServedGames> {
+    return servedGames(this.#options.dataDir);
   }
 
   #nodePatch(): JsonPatchOperation[] {

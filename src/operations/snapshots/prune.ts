@@ -31,7 +31,7 @@ export async function pruneSnapshots(dataDir: string, usesOf: SnapshotUses, now:
   // Synchronous, so that a command either renews a snapshot in time or finds it gone.
   const visit = (name: string): void => {
     if (isAbandoned(name)) discard(name);
-    // A restored cluster has no claims, and version 0.7.0 made none.
+    // A snapshot can be in use without a claim, as after a restore.
     else if (uses.get(name)) claim({ dataDir, folder }, name);
     else if (uses.has(name) || (SNAPSHOT_ID.test(name) && isClaimed(dataDir, name))) {
       const isExpired = now - lstatSync(join(folder, name)).mtimeMs > GRACE_MS;

@@ -95,7 +95,7 @@ export async function readSnapshot(dataDir: string, snapshot: Snapshot): Promise
 function targetInCopy(root: string, { path, target = "" }: TreeEntry): string {
   const folder = dirname(join(root, path));
   const [asText, followed] = [resolve(folder, target), resolveTarget(folder, target)];
-  // Version 0.7.0 read every target as text, so a game may have its saves there.
+  // A stored snapshot can have the target as text, so a game may have its saves there.
   const written = followed !== asText && !statOf(followed) && statOf(asText) ? asText : followed;
   const own = [written, realPath(written)].find((each) => inside(root, each));
   return own ? relative(folder, own) || "." : written;

@@ -60,7 +60,7 @@ function parse(text = "{}"): Readonly<Record<string, unknown>> {
   }
 }
 
-/** Filled in like a parameter, because a test server hosts matches after a rollback to 0.4.0. */
+/** Filled in like a parameter, because a test server can host matches after a switch back to Agones. */
 export const TEST_RUN_VARIABLE = "STADION_TEST_RUN";
 
 /** Has the label of the match's ID, which is safe in a path. The ID itself can be any text. */
@@ -75,7 +75,7 @@ const TEST_GRACE_SECONDS = 10;
 /** Undefined if the Pod's own grace period applies. */
 export function testGraceSeconds(server: GameServer): number | undefined {
   const usual = Number(server.spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);
-  // After a rollback to 0.4.0, it may have hosted a match.
+  // After a switch back to Agones, it may have hosted a match.
   const isUnused = isTestServer(server) && !server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION];
   return isUnused && usual > TEST_GRACE_SECONDS ? TEST_GRACE_SECONDS : undefined;
 }
@@ -97,6 +97,6 @@ function durationOf({ spec, metadata }: GameServer, annotation: string): number 
   return launchesOnAllocation(spec) && seconds > 0 ? seconds * 1000 : undefined;
 }
 
-/** Such a server stays in RequestReady, where no allocator takes it. A controller of 0.4.0 makes it an ordinary one. */
+/** Such a server stays in RequestReady, where no allocator takes it. Agones' controller makes it an ordinary one. */
 export const isTestServer = (server: GameServer): boolean =>
   server.metadata.annotations?.[TEST_SERVER_ANNOTATION] !== undefined && !isActive(server);

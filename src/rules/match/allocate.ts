@@ -44,7 +44,7 @@ const timestamp = (ms: number): string => new Date(ms).toISOString();
 /** Returns the server after a request has started or joined its match. Only a start sets the claim, the parameters and the nonce. */
 export function allocate(server: GameServer, request: Request, now: number, nonce?: string): GameServer {
   const isJoin = isAllocated(server);
-  const base = withoutLastAllocation(hasInheritedId(server) ? withoutMatchIds(server) : server);
+  const base = withoutLastAllocation(server);
   const match = readMatch(base);
   const given = { labels: permitted(request, "labels"), annotations: permitted(request, "annotations") };
   const matchId = matchIdIn(given);
@@ -118,13 +118,6 @@ export function allocateByGame(server: GameServer, now: number, restartsClock: b
  */
 const withoutLastAllocation = (server: GameServer): GameServer =>
   isAllocated(server) ? endScope(server, "allocation") : withoutMatchIds(endScope(server, "match"));
-
-/**
- * Whether the server's match ID may be left over from its last match. An SDK server of 0.3.0 keeps it when its game
- * calls `Allocate()`.
- */
-const hasInheritedId = (server: GameServer): boolean =>
-  server.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION] !== undefined && !readMatch(server).uid;
 
 const asAllocated = (server: GameServer): GameServer => ({
   ...server,

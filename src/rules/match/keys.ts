@@ -54,10 +54,7 @@ export const LEFT_MATCH_ANNOTATION = "stadion.dev/left-match";
 
 /** `REASON,MATCH_UID`: why the Pod was stopped, if its game then ended this match as if it had completed. */
 export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
-/**
- * `CAUSE,MATCH_UID`: the server became Unhealthy in this match, and why. It is a separate key because an allocator of 0.8.0
- * would report a cause in the other as the match's `endReason`.
- */
+/** `CAUSE,MATCH_UID`: the server became Unhealthy in this match, and why. A cause in the other key is the match's `endReason`. */
 export const END_CAUSE_ANNOTATION = "stadion.dev/match-end-cause";
 /** `TIME,MATCH_UID[,RUN]`: when the server's last match ended, and the run whose process then stops, if one does. */
 export const MATCH_END_ANNOTATION = "stadion.dev/match-end";
@@ -92,19 +89,16 @@ export const WAS_LOADED_ANNOTATION = "stadion.dev/was-loaded";
 export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
 /** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
 export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
-/** The server exists only for its test run. Servers of 0.4.0 have a test run without this, and host matches after it. */
+/** The server exists only for its test run. */
 export const TEST_SERVER_ANNOTATION = "stadion.dev/test-server";
 /** The game of a test server has sent a health ping. */
 export const TEST_PINGED_ANNOTATION = "stadion.dev/test-pinged";
-/** On a test server in its second run: how many seconds its game may take to load. An SDK server of 0.4.0 starts no game for it. */
+/** On a test server in its second run: how many seconds its game may take to load. */
 export const RESTART_TEST_ANNOTATION = "stadion.dev/restart-test-seconds";
 
 /** A JSON array of `SeatHold`. Absent if no seat is held. */
 export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
-/**
- * The same for values that are still confirmed from an earlier visit. It is separate because an SDK server of 0.3.0 removes
- * every value in the other record when its time is up.
- */
+/** The same for values that are still confirmed from an earlier visit. They stay when their time is up. */
 export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
 /** How many seats have expired in this run. It is 0 after the first confirmation. */
 export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";

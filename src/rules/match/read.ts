@@ -1,16 +1,15 @@
 /**
  * Reads the state of a match from its server.
  *
- * Earlier versions and Agones' components leave keys behind. So a value includes the match UID or the `agones.dev/last-allocated`
+ * Agones' components and direct updates leave keys behind. So a value includes the match UID or the `agones.dev/last-allocated`
  * for which it was written, and counts only while that is current. No clocks are compared.
  */
-import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
+import { LAST_ALLOCATED_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { MAX_CLAIM_EXTENSION_MS } from "#api/allocation/limits.ts";
 import type { Entries } from "./edit.ts";
 import {
   ABANDONED_LABEL,
-  ATTEMPTS_ANNOTATION,
   CLAIM_WINDOW_ANNOTATION,
   CLAIMED_ANNOTATION,
   HOSTED_ANNOTATION,
@@ -25,7 +24,7 @@ import {
   WAS_LOADED_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
-import { keyTag, MATCH_LABEL, matchIdIn, matchKeyOf, UNNAMED, worldLabelOf } from "./names.ts";
+import { MATCH_LABEL, matchIdIn, UNNAMED, worldLabelOf } from "./names.ts";
 import { allHolds, type SeatHold } from "./seats.ts";
 import { currentAllocation } from "./write-ids.ts";
 
@@ -76,7 +75,9 @@ class MatchState {
   /** The latest match ID. */
   get id(): string | undefined {
     const id = this.uid && matchIdIn(this.#server.metadata);
-    return id && (!this.followsAnother || this.#isOwnId(id)) ? id : undefined;
+    // An ID that was not recorded for this match is left over from the last.
+    const isRecorded = this.#annotations[HOSTED_ANNOTATION]?.startsWith(`${this.uid},`);
+    return id && (!this.followsAnother || isRecorded) ? id : undefined;
   }
 
   /** The label value of every match ID that it answers to. */
@@ -93,7 +94,7 @@ class MatchState {
     const isCurrent = uid === (this.uid ?? "");
     const latest = this.id ? [this.#server.metadata.labels?.[MATCH_LABEL] as string] : [];
     const labels = isCurrent ? [...new Set([...recorded, ...latest])] : latest;
-    // Requests without an ID are recorded only beside one that has an ID. Allocators of 0.3.0 record nothing.
+    // Requests without an ID are recorded only beside one that has an ID. Agones' allocator records nothing.
     const isRecorded = isCurrent && stamp === this.#lastAllocated;
     const wasLastAllocatedByGame =
       labels.length > 0 && currentAllocation(this.#server) === this.#annotations[SDK_ALLOCATION_ANNOTATION];
@@ -152,7 +153,7 @@ class MatchState {
     return parseTime(this.#annotations[READY_SINCE_ANNOTATION]?.split("/")[1]);
   }
 
-  /** True if the server is between matches, or failed there before it was Ready. An SDK server of 0.9.0 does not mark the latter. */
+  /** True if the server is between matches, or failed there before it was Ready. Not every SDK server marks the latter. */
   get wasLeft(): boolean {
     const mark = this.#annotations[LEFT_MATCH_ANNOTATION];
     return isBetweenMatches(this.#server) || (mark !== undefined && mark === this.#lastAllocated);
@@ -224,20 +225,6 @@ class MatchState {
     const [time, stamp] = this.#annotations[key]?.split("/") ?? [];
     return stamp === (this.#lastAllocated ?? "") ? time : undefined;
   }
-
-  /**
-   * Whether an ID belongs to this match, and not to the last. An allocator of 0.3.0 leaves the old ID in place and
-   * records none, so only its request's key shows that an ID is new.
-   */
-  #isOwnId(id: string): boolean {
-    if (this.#annotations[HOSTED_ANNOTATION]?.startsWith(`${this.uid},`)) return true;
-    const { namespace = "", labels } = this.#server.metadata;
-    const attempts = this.#annotations[ATTEMPTS_ANNOTATION]?.split(",") ?? [];
-    return [labels?.[FLEET_LABEL] ?? "", ""].some((fleet) => {
-      const tag = keyTag(namespace, matchKeyOf(namespace, fleet, id));
-      return attempts.some((attempt) => attempt.endsWith(`.${tag}`));
-    });
-  }
 }
 
 const parseTime = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
@@ -249,7 +236,7 @@ export const isInMatch = ({ metadata, status }: GameServer): boolean =>
 export const isBetweenMatches = ({ status }: GameServer): boolean =>
   status?.state === "Ready" || status?.state === "RequestReady" || status?.state === "Reserved";
 
-/** Whether the match of `allocated` goes on in `current`, a later read of its name. Results stored by 0.2.0 have no match UID. */
+/** Whether the match of `allocated` goes on in `current`, a later read of its name. A stored result can lack the match UID. */
 export function isSameMatch(allocated: GameServer, current: GameServer | undefined): current is GameServer {
   if (!current || current.metadata.uid !== allocated.metadata.uid || !isInMatch(current)) return false;
   const { uid } = readMatch(allocated);

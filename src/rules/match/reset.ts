@@ -56,10 +56,10 @@ export function replacedRecord(server: GameServer, given: Readonly<Record<Kind, 
 
 /** Undoes what the game and the requests have set. */
 function undoing({ metadata }: GameServer, replaced: Replaced, kind: Kind): Changes {
-  const earlier = Object.entries(replaced[kind])
-    // An allocator of 0.4.0 also records Stadion's own keys, if a request has them.
-    .filter(([key]) => KEYS[kind].get(key)?.setBy !== "transition")
-    .map(([key, value]) => [key, typeof value === "string" ? value : undefined]);
+  const earlier = Object.entries(replaced[kind]).map(([key, value]) => [
+    key,
+    typeof value === "string" ? value : undefined,
+  ]);
   return { ...removal(metadata[kind], isFromGame), ...Object.fromEntries(earlier) };
 }
 

@@ -6,7 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import type { Changes } from "./edit.ts";
 import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "./keys.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "./write-ids.ts";
+import { lastSdkWrite } from "./write-ids.ts";
 
 /** Values of one list that expire together. A value is in at most one hold. */
 export interface SeatHold {
@@ -30,14 +30,8 @@ export const seatHolds = (server: GameServer): readonly SeatHold[] => recorded(s
 
 /** `seatHolds`, and the holds of values that are confirmed from an earlier visit. */
 export function allHolds(server: GameServer): readonly SeatHold[] {
-  const unconfirmed = seatHolds(server);
   const returning = recorded(server, RETURNING_SEATS_ANNOTATION);
-  if (returning.length === 0) return unconfirmed;
-  // Components of 0.3.0 leave this record as it is, so the other one is newer.
-  const held = new Map(returning.map(({ list }) => [list, new Set<string>()]));
-  for (const { list, values } of unconfirmed) for (const value of values) held.get(list)?.add(value);
-  const open = filterValues(returning, (list, value) => !held.get(list)?.has(value));
-  return [...unconfirmed, ...open.map((hold): SeatHold => ({ ...hold, earlierVisit: "open" }))];
+  return [...seatHolds(server), ...returning.map((hold): SeatHold => ({ ...hold, earlierVisit: "open" }))];
 }
 
 /** True if a request has held a seat after the server had this version. A hold from before an etcd restore can have a higher one. */
@@ -116,12 +110,10 @@ export const hasHadSeats = ({ metadata: { annotations = {} } }: GameServer): boo
 /** Why the server's held seats will not expire, if that is so. Every game writes through its SDK server to become Ready. */
 export function whySeatsAreKept(server: GameServer): string | undefined {
   if (!server.metadata.annotations?.[HELD_SEATS_ANNOTATION]) return undefined;
-  const writer = lastSdkWrite(server)?.writer;
-  if (writer?.startsWith(SEATS_WRITER_PREFIX)) return undefined;
-  if (writer === undefined && isDevelopment(server))
-    return "Held seats expire only while Stadion's SDK server runs for this development server";
-  const which = writer === undefined ? "is not Stadion's" : "is from Stadion 0.2.0 or earlier";
-  return `Held seats will not expire and cannot be confirmed, because the SDK server ${which}. Replace the game server with one that has the current SDK server`;
+  if (lastSdkWrite(server)) return undefined;
+  return isDevelopment(server)
+    ? "Held seats expire only while Stadion's SDK server runs for this development server"
+    : "Held seats will not expire and cannot be confirmed, because the SDK server is not Stadion's. Replace the game server with one that has the current SDK server";
 }
 
 /** The reason of the event that an expiry causes. */

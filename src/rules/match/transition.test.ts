@@ -105,16 +105,6 @@ test.each<[string, (server: GameServer) => GameServer]>([
   fc.assert(fc.property(fc.array(requests, { minLength: 1, maxLength: 3 }), requests, check));
 });
 
-test("a reset does not bring back an SDK write that an allocator of 0.4.0 recorded as replaced", () => {
-  const server = annotate(running, {
-    "stadion.dev/sdk-write": "2-a.7",
-    "stadion.dev/replaced-metadata": JSON.stringify({
-      annotations: { "stadion.dev/sdk-write": "2-a.1", map: "harbor" },
-    }),
-  });
-  expect(after(server, RESET).metadata.annotations).toMatchObject({ "stadion.dev/sdk-write": "2-a.7", map: "harbor" });
-});
-
 test("a server does not grow with the rooms whose annotations a director has removed", () => {
   const withRoom = (server: GameServer, id: number): GameServer =>
     annotate(after(server, allocate({ metadata: { annotations: { [`room-${id}`]: "a" } } })), {

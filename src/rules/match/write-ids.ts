@@ -37,9 +37,6 @@ export function hasUnseenAllocation(gameServer: GameServer, seen: string | undef
   return id !== undefined && id !== seen && id !== gameServer.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION];
 }
 
-/** Starts the ID of every writer that handles held seats, so that announcing this costs no write. */
-export const SEATS_WRITER_PREFIX = "2-";
-
 /** The writer and serial number of the last SDK write. Undefined if no SDK server of Stadion has written to the server. */
 export function lastSdkWrite({
   metadata,

@@ -9,9 +9,6 @@ import { membersOf, type ProcessTree } from "./process-tree.ts";
 import { stopGame } from "./stop-game.ts";
 import type { StopOptions, StopRequest, StopVerdict } from "./stop-request.ts";
 
-/** On Linux, the process name of a wrapper that forwards SIGTERM. Earlier releases expect the whole group to get it. */
-export const WRAPPER_NAME = "stadion-wrap";
-
 interface ChildGameOptions
   extends Pick<StopOptions, "clock" | "log" | "write" | "onStep" | "onBothSignalled">,
     Pick<StopRequest, "port" | "declaredPorts" | "target"> {

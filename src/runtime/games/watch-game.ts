@@ -101,7 +101,7 @@ export async function untilGameIsLost(
   let aliveAt = Math.max(...games.map(({ startTime }) => Number(startTime) + 1));
   const follows = (each: Member): boolean =>
     !isIdle(each) && (Number(each.startTime) >= aliveAt || loggers.includes(each.pid));
-  // The holder of an open port may be hidden, as after a change of user. An earlier release's sighting has no protocol.
+  // The holder of an open port may be hidden, as after a change of user. A stored sighting can lack the protocol.
   const isOpen = async (): Promise<boolean> =>
     ((await listeningSockets()) ?? []).some((each) => ports?.includes(each.port) ?? each.port.endsWith(`/${port}`));
   // A launcher's own work counts only during a match. An idle server without a game must not stay Ready.

@@ -3,7 +3,7 @@
  * Running Pods keep their forwarder, so none of this can change.
  *
  * - The forwarder begins each connection, on either port, with `GET /stadion/run`. The header `stadion-run` of the response names
- *   the run that the connection serves, or is `none` if its calls will be refused. Releases up to 0.6.0 send no such header.
+ *   the run that the connection serves, or is `none` if its calls will be refused. The header is optional.
  * - A reopened health stream has the header `stadion-pinged` if the game has pinged on it.
  * - A call that has waited has the header `stadion-held-ms`.
  * - A call that fails with "the SDK server is stopping" was not applied, so the forwarder repeats it.

@@ -72,7 +72,7 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
   const server = (): GameServer | undefined => options.source.get(options.namespace, options.name);
   const files = new StreamFiles(folder, logDiskError);
   const streams: GameStreams = new GameStreams({
-    // Releases up to 0.5.0 keep the file of an earlier run.
+    // A file can be left from an earlier run.
     saved: awaitsLaunch(server()) ? [] : files.read(),
     graceMs: STREAM_GRACE_MS,
     session: () => runs.session,

@@ -1,4 +1,4 @@
-/** Stores which streams a game holds, as one empty file for each. Releases up to 0.5.0 wrote only `health-stream`. */
+/** Stores which streams a game holds, as one empty file for each. */
 import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

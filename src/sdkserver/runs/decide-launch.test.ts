@@ -61,7 +61,6 @@ test.each([
     { template: { spec: { terminationGracePeriodSeconds: 1 } } },
     undefined,
   ],
-  ["a server of 0.4.0, for which players may be waiting", HAS_TEST, {}, 2],
 ])("a test run gets the defaults and a short time to stop: %s", (_, annotations, spec, graceSeconds) => {
   expect(decideLaunch(serverOf("Scheduled", annotations, spec), 1)).toEqual({
     run: TEST_RUN,

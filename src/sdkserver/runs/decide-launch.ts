@@ -5,7 +5,6 @@ import { type Launch, placeholderOf, protocolsOf } from "#api/core/supervision.t
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
 import {
   defaultParameters,
-  isTestServer,
   launchesOnAllocation,
   MATCH_VARIABLE,
   parametersOf,
@@ -19,8 +18,6 @@ import { readMatch } from "#rules/match/read.ts";
 
 /** The number under which a test run is reported. Other runs count from 1. */
 export const TEST_RUN = 0;
-/** The grace period of a test run on a server that 0.4.0 created. It is short, because players may be waiting. */
-const TEST_GRACE_SECONDS = 2;
 
 /** Returns the order that starts the game or its test run, or undefined if the server must wait for an allocation. */
 export function decideLaunch(server: GameServer, run: number): Launch | undefined {
@@ -28,7 +25,7 @@ export function decideLaunch(server: GameServer, run: number): Launch | undefine
     return launchOf(server, run, parametersOf(server));
   if (!isBeforeReadyCall(server) || (testRunMs(server) ?? restartTestMs(server)) === undefined) return undefined;
   const launch = launchOf(server, TEST_RUN, defaultParameters(server.spec));
-  const graceSeconds = isTestServer(server) ? testGraceSeconds(server) : TEST_GRACE_SECONDS;
+  const graceSeconds = testGraceSeconds(server);
   return graceSeconds === undefined ? launch : { ...launch, graceSeconds };
 }
 

@@ -29,7 +29,7 @@ export const isTestPhase = ({ phase }: RunState): boolean =>
   phase === "Testing" || phase === "StoppingTest" || phase === "Tested";
 
 /**
- * True if a server with a test run has been allocated, even if that match has ended. Only a controller of 0.4.0 allows
+ * True if a server with a test run has been allocated, even if that match has ended. Only Agones' controller allows
  * this.
  */
 const wasAllocated = (server: GameServer): boolean =>

@@ -103,7 +103,7 @@ export class RunView {
 
   /** Returns the server as this run should see it, and freezes the view when a later run appears. */
   #viewOf(server: GameServer): GameServer {
-    // Remember `spec.reuse`, because the response to a reset can lack it: an earlier release's CRD hides the field
+    // Remember `spec.reuse`, because the response to a reset can lack it: Agones' CRD hides the field
     // without changing the resource version.
     this.#reuse ??= server.spec.reuse;
     const run = runOf({ ...server, spec: { ...server.spec, reuse: this.#reuse } });

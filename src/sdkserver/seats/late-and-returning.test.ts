@@ -53,7 +53,7 @@ describe("a returning player", () => {
     expect(seats()).toEqual(["a?"]);
   });
 
-  test("who is still listed is admitted once more, and is not in the record that 0.3.0 expires", async () => {
+  test("who is still listed is admitted once more, and is not in the record of unconfirmed seats", async () => {
     const { stored, hold, append } = await playing();
     hold(["a"]);
     expect(stored().metadata.annotations).not.toHaveProperty([HELD_SEATS_ANNOTATION]);

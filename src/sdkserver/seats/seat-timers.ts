@@ -2,7 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { hasHadSeats, seatHolds } from "#rules/match/seats.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/match/write-ids.ts";
+import { lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { confirmation, type ListChange } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";
@@ -74,8 +74,8 @@ export class SeatTimers {
   }
 }
 
-/** True if the game's previous SDK server did not handle seats, or its journal is lost. */
+/** True if the game's previous SDK server has lost its journal. */
 function mayHaveLostConfirmations(gameServer: GameServer, writerId: string): boolean {
   const writer = lastSdkWrite(gameServer)?.writer;
-  return writer !== undefined && (writer !== writerId || !writer.startsWith(SEATS_WRITER_PREFIX));
+  return writer !== undefined && writer !== writerId;
 }

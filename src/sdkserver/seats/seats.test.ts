@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { HELD_SEATS_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { expiredSeats, whySeatsAreKept } from "#rules/match/seats.ts";
 import { decideList } from "../counts/decide-list.ts";
@@ -334,15 +334,11 @@ describe("after a restart", () => {
     expect(seats()).toEqual([]);
   });
 
-  test.each(["lost", "of 0.2.0"])("with a journal that is %s, only later holds expire", async (journal) => {
+  test("after the journal is lost, only later holds expire", async () => {
     const { sdk, api, clock, stored, hold, seats } = await openLobby();
     hold(["a"]);
     sdk.kill();
-    sdk.disk = journal === "lost" ? undefined : { id: "0badcafe", serial: 1, changes: [] };
-    if (sdk.disk)
-      api.write({
-        metadata: { annotations: { ...stored().metadata.annotations, [SDK_WRITE_ANNOTATION]: "0badcafe.1" } },
-      });
+    sdk.disk = undefined;
     sdk.restart();
     await clock.advance(1000);
     hold(["b"]);

@@ -120,7 +120,7 @@ function postponedCall({ metadata, status }: GameServer): { call: StateChange; l
   };
 }
 
-/** 0.3.0 recorded no lists. */
+/** A record can have no lists. */
 function parseNames(text: string): readonly string[] {
   try {
     const names: unknown = JSON.parse(text);

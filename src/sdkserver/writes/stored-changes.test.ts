@@ -1,10 +1,9 @@
 import { expect, test } from "vitest";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
-import { SEATS_WRITER_PREFIX } from "#rules/match/write-ids.ts";
 import { initialState, restoredState, storedAsJson } from "./stored-changes.ts";
 
 const MAX_INT64 = 2n ** 63n - 1n;
-const ID = `${SEATS_WRITER_PREFIX}0a1b2c3d`;
+const ID = "2-0a1b2c3d";
 
 const state = { type: "state", state: "Reserved", at: 0, serial: 1 };
 const label = { type: "label", key: "map", value: "", serial: 2 };
@@ -47,16 +46,10 @@ test("each restart skips the serials that a million unsaved calls may have used"
   expect(restarted(saved).serial).toBeGreaterThan(2_000_005);
 });
 
-test("the ID of an earlier release is kept for as long as its changes are pending", () => {
-  const saved = { id: "0a1b2c3d", serial: 2 };
-  expect(restarted({ ...saved, changes: [label] }).id).toBe("0a1b2c3d");
-  expect(restarted({ ...saved, changes: [] }).id).toBe(ID);
-});
-
 test("each new journal has an ID of its own", () => {
   const ids = [initialState().id, restoredState(undefined).id, restoredState({}).id];
   expect(new Set(ids).size).toBe(3);
-  for (const id of ids) expect(id).toMatch(new RegExp(`^${SEATS_WRITER_PREFIX}[0-9a-f]{8}$`));
+  for (const id of ids) expect(id).toMatch(/^2-[0-9a-f]{8}$/);
 });
 
 test("an invalid optional field costs no pending change", () => {

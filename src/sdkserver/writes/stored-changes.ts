@@ -1,7 +1,6 @@
 /** The on-disk format of the change journal. */
 
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { SEATS_WRITER_PREFIX } from "#rules/match/write-ids.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import type { PendingChange } from "./pending-changes.ts";
@@ -50,8 +49,7 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
   return {
-    // The ID of an earlier release is needed only to replay its changes.
-    id: id.startsWith(SEATS_WRITER_PREFIX) || changes.length > 0 ? id : SEATS_WRITER_PREFIX + id,
+    id,
     serial: serial + RESTART_SERIAL_GAP,
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
@@ -68,7 +66,8 @@ export function initialState(): StoredChanges {
   const id = Math.floor(Math.random() * 2 ** 32)
     .toString(16)
     .padStart(8, "0");
-  return { id: SEATS_WRITER_PREFIX + id, serial: 0, changes: [] };
+  // Without the prefix, the controller of 0.11.0 warns that held seats will not expire.
+  return { id: `2-${id}`, serial: 0, changes: [] };
 }
 
 /** As JSON; `restoredState` reads it. */

@@ -110,7 +110,7 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
     await pod.exitsWith(0, 0);
   });
 
-  describe("with a test run, as 0.4.0 created it", () => {
+  describe("with a test run, on a server that is made Ready", () => {
     const tested = (script: string, seconds: number) => start(script, {}, {}, { [TEST_RUN_ANNOTATION]: `${seconds}` });
 
     test("is Ready only when its test run is, and that run leaves nothing", async () => {
@@ -129,19 +129,6 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
       await loads(pod);
       expect((await pod.stored()).metadata.labels ?? {}).toEqual({});
       expect(given(pod).map((line) => line.split(" ")[0])).toEqual(["[--map=harbor]", "[--map=dunes]"]);
-    });
-
-    test("replaces a test run that ignores SIGTERM when it is allocated, even after a restart of the sidecar", async () => {
-      const pod = await tested("trap '' TERM", 600);
-      await pod.starts(1);
-      await pod.call("/ready");
-      await becomesReady(pod);
-      await pod.killSidecar();
-      await pod.startSidecar();
-      await allocate(pod, { MAP: "dunes" });
-      await pod.starts(2);
-      expect(isAlive(pod.pids()[0] as number)).toBe(false);
-      await pod.reaches("Allocated", 1);
     });
 
     test("is changed only by its test run's first Ready, even just after a restart of the sidecar", async () => {

@@ -1,17 +1,14 @@
 /** `JoinMatch` and the filter `freeSeats` in clusters that reach each other over gRPC. */
 import { expect, onTestFinished, test } from "vitest";
-import { badRequest } from "#api/meta/status.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { openLinkedClusters as open } from "#tests/controller-harness/linked-clusters.ts";
 import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
 import { CutProxy } from "#tests/process-harness/cut-proxy.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { failure, Refusal } from "../../failure.ts";
 import type { ServeMatches } from "../service.ts";
 
 const match = { fleet: "arena", matchId: "m-1" };
 const ANA = { players: ["ana"] };
-const seats = (...addValues: string[]) => ({ lists: { players: { addValues, holdSeconds: 30 } } });
 
 /** `intercept` can take the place of `asia`'s match service for a call. Its peers may only allocate there. */
 async function openWith(intercept: (...all: Parameters<ServeMatches>) => Promise<never> | undefined) {
@@ -112,38 +109,4 @@ test("a load in another region is waited for", async () => {
   await arrival.promise;
   await editServer(asia.client, gameServerName, {}, LOADED);
   expect(await Promise.all([joining, allocating])).toMatchObject([{ address: "10.0.0.1" }, { loaded: true }]);
-});
-
-/** Responds as 0.8.0 does, but lists for any caller. */
-const asEarlierRelease = (...[method, request]: Parameters<ServeMatches>): Promise<never> | undefined => {
-  if (method === "joinMatch" || method === "locateMatch")
-    return Promise.reject(new Refusal(failure("Unimplemented", method, { info: { reason: "BAD_POLICY" } })));
-  return "freeSeats" in request && request.freeSeats > 0
-    ? Promise.reject(badRequest("unknown field number 9"))
-    : undefined;
-};
-
-test("a cluster of an earlier release refuses its own matches, and delays no other", async () => {
-  const { call, us, asia, seatedOn } = await openWith(asEarlierRelease);
-  const { gameServerName } = await us.allocate({ matchId: "m-1" });
-  await asia.allocate({ matchId: "m-2" });
-  await call("joinMatch", { ...match, ...ANA });
-  await expect(call("joinMatch", { matchId: "typo", ...ANA })).rejects.toThrow("MATCH_NOT_FOUND");
-  await asia.allocate({ matchId: "m-1", excludeServers: [gameServerName] });
-  for (const name of [match, { matchId: "m-2" }, { world: "castle" }])
-    await expect(call("joinMatch", { ...name, players: ["ben"] })).rejects.toThrow(/^BAD_POLICY: cluster "asia"/);
-  expect(await seatedOn(gameServerName)).toEqual(["ana"]);
-});
-
-test("a list is filtered by free seats even for a cluster that does not know the filter", async () => {
-  const { call, us, asia } = await open({ matches: (...all) => asEarlierRelease(...all) ?? asia.matches(...all) });
-  for (const { allocate } of [us, asia]) for (const party of ["1234567", "1"]) await allocate(seats(...party));
-  await eventually(
-    async () =>
-      expect(await call("listMatches", { freeSeats: 2 })).toMatchObject({
-        matches: Array(2).fill({ lists: { players: { count: 1 } } }),
-        unreachable: [],
-      }),
-    { every: 5 },
-  );
 });

@@ -5,7 +5,6 @@ import {
   type JoinMatchRequest,
   type Match,
   type MatchRequest,
-  MatchSchema,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { isExact } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -13,7 +12,6 @@ import {
   describeMatch,
   type MatchCall,
   nameIn,
-  notFound,
   reasonOf,
   refusal,
   type ServeMatches,
@@ -22,7 +20,6 @@ import {
 import type { Send } from "./ask.ts";
 import { MatchFinder } from "./find.ts";
 import { type FindPlaces, isLocal, type Place } from "./places.ts";
-import { Unsupported } from "./remote.ts";
 
 interface Home {
   readonly place: Place;
@@ -41,7 +38,7 @@ export function joinAcrossClusters(
     // If two places report the same match and region, the later reply wins.
     const homes = new Map<string, Place>();
     const send: Send<"getMatch"> = async (place, _method, request, own) => {
-      const match = await locateIn(place, request, own);
+      const match = await place.serve("locateMatch", request, own);
       homes.set(`${match.matchUid} ${place.region}`, place);
       return match;
     };
@@ -74,18 +71,4 @@ export function joinAcrossClusters(
       return second.match.matchUid === first.match.matchUid ? Promise.reject(error) : joinAt(second);
     });
   };
-}
-
-/** A cluster of an earlier release cannot be joined, but can say whether it has an ID's current server. */
-async function locateIn({ serve }: Place, request: MatchRequest, call: MatchCall): Promise<Match> {
-  try {
-    return await serve("locateMatch", request, call);
-  } catch (error) {
-    if (!(error instanceof Unsupported) || !request.matchId) throw error;
-    const { servers, state, gameServerName } = await serve("resolveMatch", request, call);
-    const server = servers.find((each) => each.gameServerName === gameServerName);
-    if (!server) throw notFound(request);
-    const { fleet, matchUid, generation, startedAt, endReason } = server;
-    return create(MatchSchema, { state, fleet, gameServerName, matchUid, generation, startedAt, endReason });
-  }
 }

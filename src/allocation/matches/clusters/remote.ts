@@ -8,7 +8,6 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { Refusal } from "../../failure.ts";
 import { fromErrorInfos } from "../../protocol/details.ts";
 import type { RemoteCluster } from "../../route/remote-cluster.ts";
-import { filteringFreeSeats } from "../free-seats.ts";
 import { noSeats, seatsMayBeHeld } from "../join-errors.ts";
 import {
   type Input,
@@ -45,13 +44,10 @@ export function remoteMatches(name: string, cluster: RemoteCluster): ServeMatche
     }
     throw failureIn(name, last);
   };
-  const list = filteringFreeSeats((request, call) => serve("listMatches", request, call));
-  const others = ((method, request, call) => {
-    if (method === "listMatches") return list(request as Input<"listMatches">, call);
-    return method === "resolveMatch" && request.forwarded?.cacheOnly
+  const others: ServeMatches = (method, request, call) =>
+    method === "resolveMatch" && request.forwarded?.cacheOnly
       ? cluster.observeLookup(call.deadline.remainingMs, () => serve(method, request, call))
       : serve(method, request, call);
-  }) as ServeMatches;
   return withJoins(others, (request, call) => joinIn(name, cluster, request, call));
 }
 

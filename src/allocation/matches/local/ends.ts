@@ -136,7 +136,7 @@ export class LocalEnds {
 
   async #recorded(query: Query, reads: FreshReads, { signal }: MatchCall): Promise<EndedMatch | undefined> {
     const record = await reads.record(query, signal).catch((error: unknown) => {
-      // The roles of Agones and of earlier releases may not read records, and their CRD may be missing.
+      // Agones' roles may not read records, and their CRD may be missing.
       if (!isForbidden(error) && !isNotFound(error)) throw error;
     });
     return record ? endInRecord(record.spec, query) : undefined;

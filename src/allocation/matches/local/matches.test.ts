@@ -40,7 +40,7 @@ test("a running match is found in the cache, long after its key has expired", as
 });
 
 test.each(["m-1", "party of ana & ben ✓"])(
-  "the request of a 0.3.0 client for %j is the same match",
+  "the request of a client that sets the label and key itself for %j is the same match",
   async (matchId) => {
     const { allocate, call } = await openMatches("a", "b");
     const { gameServerName } = await allocate({
@@ -224,17 +224,6 @@ test.each([{}, { idempotencyKey: "k" }, { matchId: "m-2" }])(
   },
 );
 
-test("a match that an older SDK server starts does not answer to the last ID, even after a keyed join", async () => {
-  const { allocate, call, edit, stateOf } = await openMatches("a");
-  await allocate({ matchId: "m-1" });
-  await edit("a", { state: "Ready" }, { "stadion.dev/match-id": null });
-  await edit("a", { state: "Allocated" }, { "stadion.dev/sdk-allocation": "own" });
-  await call("endMatch", match);
-  await allocate({ ...JOIN, idempotencyKey: "join" });
-  await call("endMatch", match);
-  expect([await stateOf("a"), (await call("getMatch", match)).state]).toEqual(["Allocated", "Ended"]);
-});
-
 test("ending loses the race with a server that goes on to its next match", async () => {
   const { allocate, edit, replica, world, stateOf } = await openMatches("a");
   await allocate({ matchId: "m-1" });
@@ -273,7 +262,7 @@ test.each([
   expect(await call("endMatch", match).then((response) => response.result, String)).toContain(result);
 });
 
-test("a server that an older allocator has joined counts as shared", async () => {
+test("a server that Agones' allocator has joined counts as shared", async () => {
   const { allocate, call, edit, world } = await openMatches("a");
   await allocate({ matchId: "m-1" });
   const [start, now] = [

@@ -41,7 +41,7 @@ export const currentServer =
       spec = {},
       metadata: { namespace = "" },
     } = request;
-    // What 0.3.0 forwards looks like a caller's own request, so its confirmation must be treated alike.
+    // A confirmation that is forwarded without a mark looks like a caller's own, and is treated alike.
     if (call.dryRun || hasForwardedLabel(spec)) return next(request, call);
     const chains = chainsOf(request);
     const matchId = chains.length > 0 ? matchIdIn(spec.metadata) : searchOf(spec)[0]?.matchLabels?.[MATCH_LABEL];
@@ -91,7 +91,7 @@ function lostServers(
   const lost = [...new Set(spec.excludeServers)].sort();
   const keys = [chain.first, chain.avoiding(lost.join())];
   if (keys.includes(spec.idempotencyKey ?? "") || caller.hint?.id === chain.first) return lost;
-  // A client of 0.3.0 names the server only through its key.
+  // A caller such as the Java snippet names the server only through its key.
   const named = all.find(({ gameServerName }) => chain.avoiding(gameServerName) === spec.idempotencyKey);
   if (!named) return undefined;
   return named.state === "Ended" || all.some(({ key }) => key === spec.idempotencyKey) ? lost : [named.gameServerName];
@@ -206,7 +206,7 @@ class MatchAllocation {
       const outcome = await this.#send(key, server);
       if (outcome.type === "allocated" || !["SERVER_ENDED", "UNKNOWN_KEY"].includes(outcome.failure.info.reason))
         return outcome;
-      // The lookup misses the key's server if its cluster is silent, or runs 0.4.0 or earlier.
+      // The lookup misses the key's server if its cluster is silent, or has no lookup.
       const gameServerName = endedServerIn(outcome.failure.message);
       if (gameServerName) {
         ended ??= outcome;

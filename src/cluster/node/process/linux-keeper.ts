@@ -3,7 +3,6 @@ import { closeSync, constants, existsSync, openSync, writeSync } from "node:fs";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
 import { followGame } from "#runtime/games/follow-game.ts";
 import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
@@ -23,7 +22,7 @@ import {
   untilGameIsLost,
 } from "#runtime/games/watch-game.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { commandLineOf, firstChild, isAlive, isSuspended, nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
+import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
 import {
   gameFileOf,
@@ -64,7 +63,7 @@ exit $s`;
 const START_MS = 5000;
 const RETRY_MS = 500;
 const KILLED = 137;
-/** The keeper of an earlier release suspends itself only after this code, and does not note it. */
+/** Assumed for a held keeper that could not note its command's exit code. */
 const TERMINATED = 143;
 
 export interface RunProcessOptions {
@@ -169,15 +168,9 @@ export class RunProcess implements HostProcess {
     const isOver = (): boolean => !isAlive(identity) || this.#isHeld();
     await pollUntil(() => isOver() || hasCommand(identity.pid), clock, START_MS);
     if (!isAlive(identity)) return;
-    // The keeper of the first releases cannot be held, and their wrapper does not forward SIGTERM.
-    const canBeHeld = commandLineOf(identity.pid)[2]?.includes(HOLD_TRAP);
-    if (canBeHeld) sendSignal(identity.pid, "SIGALRM");
+    sendSignal(identity.pid, "SIGALRM");
     // A user may have suspended the whole group.
     if (isSuspended(identity) && !this.#isHeld()) sendSignal(identity.pid, "SIGCONT");
-    if (!canBeHeld || childrenOf(identity.pid).some(hasOldWrapper)) {
-      sendSignal(-identity.pid, request.signal ?? "SIGTERM");
-      await pollUntil(isOver, clock);
-    }
     const log = (message: string): void => {
       // After a kill, the run's log may have been removed.
       if (!this.#wasKilled) logToRun(runFile, message);
@@ -272,16 +265,6 @@ export class RunProcess implements HostProcess {
   #noted<K extends keyof RunNote>(key: K): RunNote[K] | undefined {
     return readNotes(this.runFile).find((note) => key in note)?.[key];
   }
-}
-
-/** Whether the game runs below a user's copy of the wrapper of an earlier release. */
-function hasOldWrapper(main: number): boolean {
-  const treeOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(treeOf)];
-  const isWrapper = (pid: number): boolean =>
-    commandLineOf(pid).some((word) => /^--ready-on-(log|port)(=|$)/.test(word));
-  const wrappers = treeOf(main).filter((pid) => isWrapper(pid) && childrenOf(pid).length > 0);
-  // A launcher can have the wrapper's arguments too.
-  return wrappers.length > 0 && !wrappers.some((pid) => nameOf(pid) === WRAPPER_NAME);
 }
 
 function hasCommand(keeper: number): boolean {

@@ -17,7 +17,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
-import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { isAlive, processesWith, readStat } from "#runtime/proc-files.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -111,19 +110,13 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     await waitForNoProcesses();
   });
 
-  test.each([
-    ["an earlier release, which leaves SIGTERM to the group", ":", 7],
-    ["this release, which forwards SIGTERM itself", `printf ${WRAPPER_NAME} >/proc/$$/comm`, 8],
-  ])("are stopped below a user's copy of the wrapper of %s", async (_, introduce, exitCode) => {
+  test("are stopped through a wrapper that forwards SIGTERM", async () => {
     // Here the wrapper's signal is SIGHUP, so that the exit code tells which one came first.
-    const forward = exitCode === 8 ? "sleep 0.1; kill -HUP $!" : ":";
     const inner = `sh -c 'trap "exit 7" TERM; trap "exit 8" HUP; echo up; ${WAIT}'`;
-    const game = await start(`${introduce}; trap '${forward}; wait $!; exit $?' TERM; ${inner} & wait $!`, {}, [
-      "--ready-on-log=up",
-    ]);
+    const game = await start(`trap 'sleep 0.1; kill -HUP $!; wait $!; exit $?' TERM; ${inner} & wait $!`);
     await waitForLog(game, "up");
     game.stop({});
-    expect((await game.ended)?.exitCode).toBe(exitCode);
+    expect((await game.ended)?.exitCode).toBe(8);
   });
 
   test("that are signalled during startup end as soon as they start", async () => {
@@ -276,23 +269,6 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     const [game] = (await host.recover(folder)).values();
     game?.kill();
     expect((await game?.ended)?.exitCode).toBe(137);
-  });
-
-  test("signals the whole group of a run from an earlier release, whose wrapper does not forward SIGTERM", async () => {
-    const runFile = join(folder, "old");
-    const keeper = 'trap : TERM; "$@"; echo $? >"$STADION_RUN.exit"';
-    const wrapper = `trap : TERM; sh -c 'trap "exit 7" TERM; : >up; ${WAIT}'; exit $?`;
-    const env = { PATH: process.env.PATH, STADION_RUN: runFile };
-    spawn(sh, ["-c", keeper, "stadion-keeper", sh, "-c", wrapper], {
-      env,
-      cwd: folder,
-      detached: true,
-      stdio: "ignore",
-    });
-    await eventually(() => readFileSync(join(folder, "up")));
-    const game = (await host.recover(folder)).get(runFile);
-    game?.stop({});
-    expect((await game?.ended)?.exitCode).toBe(7);
   });
 
   test("reads the exit code that an earlier agent's process left, and finds none for a killed process group", async () => {

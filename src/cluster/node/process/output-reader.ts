@@ -83,7 +83,7 @@ export function blockUntilOutputIsLogged(runFile: string): void {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
 }
 
-/** Undefined if the run writes to its log directly: on other systems, or if an earlier release has started it. */
+/** Undefined if the run writes to its log directly: on other systems, or if an agent of 0.11.0 has started it. */
 const readerOf = (runFile: string): ProcessIdentity | undefined =>
   readNotes(runFile).find((note) => note.reader)?.reader;
 

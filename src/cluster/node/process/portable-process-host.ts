@@ -132,12 +132,12 @@ function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promis
       const { signal = "SIGTERM", command = [] } = request;
       if (!isRunning) return;
       // A keeper cannot find its notes in a folder that has been moved.
-      if (record.readsNotes && record.runFile === runFile && !IS_WINDOWS) {
+      if (record.runFile === runFile && !IS_WINDOWS) {
         addNote(runFile, { stop: request });
         sendSignal(keeperPid, "SIGTERM");
       } else if (command.length > 0) write(`${command.join("\n")}\n`);
       else if (IS_WINDOWS) kill(signal);
-      else if (signal === "SIGTERM") sendSignal(record.forwardsStop ? keeperPid : -keeperPid, signal);
+      else if (signal === "SIGTERM") sendSignal(keeperPid, signal);
       else sendSignal(mainPid, signal);
     },
   };

@@ -16,9 +16,8 @@ export interface KeeperRecord {
   readonly socket: string;
   readonly keeperPid: number;
   readonly mainPid: number;
-  /** The keeper passes SIGTERM on to its command. Those of earlier releases ignore it. */
+  /** The node agent of 0.11.0 requires these two. */
   readonly forwardsStop?: true;
-  /** On SIGTERM, the keeper follows the request in `RUN.notes`. */
   readonly readsNotes?: true;
 }
 

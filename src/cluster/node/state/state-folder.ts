@@ -21,7 +21,7 @@
  *     <folder>/failed/<uid>/                       what a failed server wrote in its copied build (`FailedFiles`)
  *     <folder>/matches/                            logs of ended matches (`MatchLogs`)
  *
- * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
+ * Any other entry in `pods`, such as a folder `spare@<number>`, is listed as a pod that no longer exists, and removed.
  */
 
 import { existsSync } from "node:fs";
