@@ -120,7 +120,7 @@ test("a start is refused while a game of 0.4.0 runs, and the folder opens once t
     code: 1,
     err: expect.stringContaining(`default/${name} is from`),
   });
-  expect(await cluster.pid(name)).toBe(pid);
+  expect(cluster.processes()).toContainEqual(expect.objectContaining({ pid }));
   await cluster.stadion("stop --end-servers --yes");
   await cluster.start();
   await cluster.servers("rest", 1);

@@ -29,7 +29,11 @@ function unpack(version: string) {
   return { cluster, lists, itemsAt: (path: string) => lists[path]?.items ?? [] };
 }
 
+/** The placeholder is not a valid token. */
+const replaceToken = (dataDir: string): void => writeFileSync(join(dataDir, "token"), "a-token\n");
+
 async function expectServed(dataDir: string, lists: Lists): Promise<void> {
+  replaceToken(dataDir);
   onTestFinished((await open(dataDir)).close);
   const transport = httpTransport({ socketPath: apiSocket(dataDir) });
   onTestFinished(() => transport.close());
@@ -68,7 +72,7 @@ describe.for(SAMPLED_RELEASES)("what %s has stored", (version) => {
 
   test("a cluster starts on the folder, with the same revisions, logs and builds", { tags: "full" }, async () => {
     const { cluster, itemsAt } = unpack(version);
-    writeFileSync(join(cluster.dataDir, "token"), "a-token-for-the-sample\n");
+    replaceToken(cluster.dataDir);
     onTestFinished(async () => expect(await cluster.end()).toEqual([]));
     await cluster.start("--node-cpu=8");
 
@@ -84,7 +88,7 @@ describe.for(SAMPLED_RELEASES)("what %s has stored", (version) => {
       const [crashed] = itemsAt("/apis/stadion.dev/v1/gameserverrecords");
       const { gameServerName } = (crashed as unknown as GameServerRecord).spec;
       expect(await cluster.stadion(`why ${gameServerName}`)).toMatch(/code 3\b/);
-      expect(await cluster.stadion("logs fleet/wrapped")).toContain("the game has crashed");
+      expect(await cluster.stadion(`logs ${gameServerName}`)).toContain("the game has crashed");
       expect(await cluster.stadion("rollout undo arena --to-revision 1")).toContain("arena");
       expect((await cluster.fleet("arena")).spec.template.metadata?.annotations?.note).toBe("<first> & more");
     }
