@@ -1,4 +1,4 @@
-/** Replicas of 0.3.0 and of this version share one cluster during an upgrade. The fixture is `writeKeys`, run on 0.3.0. */
+/** The stored format of idempotency keys. The fixture is `writeKeys`, run on 0.3.0. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";

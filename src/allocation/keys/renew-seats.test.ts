@@ -85,7 +85,7 @@ test.each([
   ["the players have left", MATCH, matchCall("1"), matchCall("1"), [], 0],
   ["the players have arrived", MATCH, matchCall("1"), matchCall("1"), ["ana", "ben"], 2],
   ["it is a later call", MATCH, matchCall("1"), matchCall("2"), [], 2],
-  ["a client of 0.4.0 may have made a later call", MATCH, matchCall(), matchCall(), [], 2],
+  ["a client without nonces may have made a later call", MATCH, matchCall(), matchCall(), [], 2],
   ["it names no call", KEYED, {}, {}, [], 2],
 ])("a repeat changes nothing in a confirmed match if %s", async (_, fields, first, second, values, expired) => {
   const { get, retry, leaveOnly, confirm, clock } = await open(fields, first);

@@ -160,7 +160,7 @@ test("a caller that never stops repeating its key is counted while it does", asy
   expect(await reported()).toEqual(["default/arena NoServer 1"]);
 });
 
-test("the list that 0.3.0 reads as refusals has no scanner and no retry", async () => {
+test("the list of refusals has no scanner and no retry", async () => {
   const { clock, api, replica, groups } = await open();
   const { send, onRejected } = replica();
   onRejected({ message: "the token is unknown or revoked", isKnown: false });

@@ -27,7 +27,7 @@ export function matchLog(
   const { warn } = sourceOf(session, connection);
   if (session.kubernetes) return podMatchLog({ client, transport, warn, signal }, match, options);
   const { namespace, matchUid } = match;
-  // An earlier release ignores `matchUid`, so the request must not name a Pod.
+  // `matchUid` selects the log, so the request names no Pod.
   const request = { ...options, namespace, name: "-", matchUid, includeEnded: true, signal };
   return (async function* () {
     yield* splitBlocks(await openLog(transport, request).catch(explainRefusal));

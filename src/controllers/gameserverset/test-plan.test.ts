@@ -130,7 +130,7 @@ describe("a controller that has restarted", () => {
     ["a set that has become stable", { rollout: { stableGameServerSet: "new" } }, "Scheduled", FIRST, true],
     ["a test server that has crashed", {}, "Unhealthy", FIRST, false],
     ["a test server that has crashed in its second start", { spec: REUSE }, "Unhealthy", SECOND, false],
-    ["a server of 0.4.0 in its test run", {}, "Ready", { [TEST_RUN_ANNOTATION]: "35" }, false],
+    ["a Ready server in its test run", {}, "Ready", { [TEST_RUN_ANNOTATION]: "35" }, false],
   ])("knows from %s whether the test has passed", (_, situation, state, annotations, hasPassed) => {
     const { server, plan } = open(situation);
     const { budget, finished } = plan(0, [server("a", state, annotations), server("b", "Scheduled")]);

@@ -52,7 +52,7 @@ test.each([
   expect(hasStaleProcess(server)).toBe(expected);
 });
 
-test("a server that a controller of 0.4.0 has made available is no test server any more", () => {
+test("a server that Agones' controller has made available is no test server any more", () => {
   const states = ["Scheduled", "RequestReady", "Ready", "Reserved", "Allocated"] as const;
   const servers = states.map((state) => serverOf(state, { ...TEST_SERVER, [RESTART_TEST_ANNOTATION]: "12" }));
   expect(servers.map(isTestServer)).toEqual([true, true, false, false, false]);

@@ -206,7 +206,7 @@ test.each<[string, Partial<GameServerSpec>, string?]>([
   ["reuse and a launch at the start", { reuse, launch: {} }],
   ["a launch", { launch }],
   ["reuse and a launch", { reuse, launch }],
-  ["a test run on a server of 0.4.0", { reuse, launch }, "30"],
+  ["a test run on a server that becomes Ready", { reuse, launch }, "30"],
 ])("every short sequence keeps the rules, with %s", (_, spec, testSeconds) => {
   const models = explore({
     server: annotate(gameServer({ state: "Scheduled" }, spec), { [TEST_RUN_ANNOTATION]: testSeconds }),

@@ -21,7 +21,7 @@ const withMarks =
   (marks: Record<string, string>) =>
   (state: GameServerState, more = {}) =>
     annotate(gameServer({ state }, spec), { ...marks, ...more });
-/** A server of 0.4.0, which hosts matches after its test. */
+/** A server that hosts matches after its test. */
 const older = withMarks({ [TEST_RUN_ANNOTATION]: "30" });
 const first = withMarks({ [TEST_RUN_ANNOTATION]: "30", [TEST_SERVER_ANNOTATION]: "true" });
 const second = withMarks({ [RESTART_TEST_ANNOTATION]: "40", [TEST_SERVER_ANNOTATION]: "true", [RUN_ANNOTATION]: "2" });
@@ -81,7 +81,7 @@ describe("a running test", () => {
       LONG_POLL_MS,
     ],
     ["needs none in its second start", second("RequestReady"), true, undefined, LONG_POLL_MS],
-    ["needs none on a server of 0.4.0", older("Ready"), true, undefined, LONG_POLL_MS],
+    ["needs none on a server that became Ready", older("Ready"), true, undefined, LONG_POLL_MS],
   ])("%s", (_, server, hasPinged, effect, longPollMs) => {
     expect(running(LOADED, server, 3000, { hasPinged })).toMatchObject({ order: "hold", effect, longPollMs });
   });

@@ -189,7 +189,7 @@ test("a match stays launched while its game loads the next map, and the next mat
   expect(isLaunching(transition(server.stored, { type: "Reset", now: 1 }))).toBe(true);
 });
 
-test("a test server that a controller of 0.4.0 allocates tells only its test run that it is one", async () => {
+test("a test server that Agones allocates tells only its test run that it is one", async () => {
   const server = open({}, { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" });
   const variable = placeholderOf("STADION_TEST_RUN");
   expect(await orderFor(server)).toMatchObject({ replacements: { [variable]: "true" } });

@@ -36,7 +36,7 @@ export function refuse({ isGrpc, response }: Call) {
 
 export const hang = () => {};
 
-/** `handle` gets each complete request. Without `run`, the server acts like release 0.6.0. */
+/** `handle` gets each complete request. Without `run`, the server names no run. */
 export async function serve(
   { grpcPort, httpPort }: Forwarder,
   run: string | undefined,

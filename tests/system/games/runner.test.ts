@@ -192,7 +192,7 @@ describe.runIf(canRun)("the runner", { timeout: 90_000 }, () => {
     await pod.exitsWith(0);
   });
 
-  describe("with an SDK server that responds with 404, like that of 0.3.0", () => {
+  describe("with an SDK server that responds with 404", () => {
     async function withoutRoute(): Promise<RunnerPod> {
       const pod = await RunnerPod.start();
       await pod.play(1);

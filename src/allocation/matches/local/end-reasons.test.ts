@@ -24,7 +24,7 @@ test.each([
   expect(server?.status?.state).toBe("Shutdown");
   for (const { get } of [await replica(), relisting, watching])
     expect(await get(match)).toMatchObject({ ...CRASHED, endCause });
-  // An allocator of 0.8.0 would report a cause in this annotation as the endReason.
+  // A cause in this annotation would be the endReason.
   expect(server?.metadata.annotations).not.toHaveProperty([DISRUPTED_MATCH_ANNOTATION]);
 });
 

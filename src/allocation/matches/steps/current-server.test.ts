@@ -111,7 +111,7 @@ test("a selector for an unknown match gets no server, also while reads fail", as
   await expect(allocate({ selectors: [BY_LABEL] })).rejects.toThrow("NO_SERVER");
 });
 
-test("a client of 0.3.0 replaces a server by its key alone", async () => {
+test("a caller replaces a server by its key alone", async () => {
   const { allocate, world } = await openMatches("a", "b", "c");
   const lost = await allocate(match);
   await world.settle();
@@ -160,7 +160,7 @@ test.for([undefined, true, false])(
   },
 );
 
-test("a confirmation that 0.3.0 forwards reaches the replacement", async () => {
+test("a confirmation that is forwarded without a mark reaches the replacement", async () => {
   const { allocate, edit } = await openMatches("a", "b");
   await edit((await allocate(match)).gameServerName, { state: "Unhealthy" });
   const { gameServerName } = await allocate(match, FROM_CLIENT);

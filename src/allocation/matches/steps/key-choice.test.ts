@@ -294,7 +294,7 @@ describe("a replacement", () => {
     expect(await keysWith(a, b)).toEqual(await keysWith(b, a));
   });
 
-  test("of a client of 0.3.0 outranks no server if the one in its key has ended", async () => {
+  test("by key alone outranks no server if the one in its key has ended", async () => {
     const { marks } = await allocate({ us: has(ended("a")) }, { idempotencyKey: keyAfter("a") });
     expect(marks).toMatchObject([{ gameServerName: "new", generation: 0 }]);
   });
@@ -356,7 +356,7 @@ describe("a replacement", () => {
     ["runs", [on("a")], ["a", "new"]],
     ["has ended", [ended("a")], ["new"]],
     ["was replaced by this key before", [on("a"), on("new", { key: keyAfter("a"), startedAt: "2" })], []],
-  ])("of a client of 0.3.0 marks the server in its key only while that is current: it %s", async (_, all, marked) => {
+  ])("by key alone marks the server in its key only while that is current: it %s", async (_, all, marked) => {
     const { marks } = await allocate({ us: has(...all) }, { idempotencyKey: keyAfter("a") });
     expect(marks.map(({ gameServerName }) => gameServerName)).toEqual(marked);
   });
