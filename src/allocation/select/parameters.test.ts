@@ -134,13 +134,18 @@ test.for<[string, GameServerAllocationSpec]>([
   ["that label, or else a new server", { selectors: [running({ mode: "race" }), { matchLabels: { spare: "yes" } }] }],
   ["that label, to open a world", { selectors: [running({ mode: "race" })], exclusiveKey: "race" }],
   ["a value of the template", { selectors: [{ ...running({}), lists: { modes: { containsValue: "race" } } }] }],
+  [
+    "a tag that its allocation added",
+    { selectors: [{ ...running({}), lists: { modes: { containsValue: "ranked" } } }] },
+  ],
   ["a server without a world", inAnyWorld("DoesNotExist")],
 ])("a request for %s joins a private match only with its value", async ([, spec]) => {
   for (const password of [{ name: "PASSWORD" }, { name: "PASSWORD", private: true }]) {
     const server = launching("a", password);
     const lists = { modes: { capacity: 9n, values: ["race"] } };
     const { ask } = await open({ ...server, spec: { ...server.spec, lists }, status: { ...server.status, lists } });
-    await ask({ metadata: { labels: { mode: "race" } }, parameters: { PASSWORD: "secret" } });
+    const tagged = { metadata: { labels: { mode: "race" } }, lists: { modes: { addValues: ["ranked"] } } };
+    await ask({ ...tagged, parameters: { PASSWORD: "secret" } });
     expect(await ask(spec)).toBe("UnAllocated");
     expect(await ask({ ...spec, parameters: { PASSWORD: "wrong" } })).toBe("UnAllocated");
     expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a secret");

@@ -6,6 +6,7 @@ import type {
   GameServerAllocationSpec,
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
+import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import type { LabelSelectorRequirement } from "#api/meta/label-selector.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 import { isInMatch } from "../match/read.ts";
@@ -145,7 +146,7 @@ export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAlloc
 
 /**
  * Tests whether a selector that matches a server also names its match without a guess: by the match ID, a world, the server's
- * name or a player. A value from the template is on every server, so it is no player.
+ * name or a player. A player is in a list of seats, where another list may hold tags. A value from the template is no player.
  */
 export function certainNameTest(
   selector: GameServerSelector,
@@ -154,7 +155,10 @@ export function certainNameTest(
   const isNamed =
     own(selector.matchLabels, MATCH_LABEL) !== undefined ||
     requiredLabels(selector).some(({ key }) => key === WORLD_LABEL);
-  const [values, players] = [Object.values(selector.matchLabels ?? {}), playersIn(selector, spec)];
+  const values = Object.values(selector.matchLabels ?? {});
+  const players = playersIn(selector, spec).filter(
+    ([list]) => list === DEFAULT_SEAT_LIST || own(spec.lists, list)?.holdSeconds,
+  );
   return (server) =>
     isNamed || values.includes(server.metadata.name ?? "") || players.some((each) => !hasMember(server.spec, each));
 }
