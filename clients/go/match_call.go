@@ -171,7 +171,8 @@ func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
 	deadline, open, failures := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
 	isFair, isDone := time.Until(deadline) >= fairTimeout, false
 	var answers []*answer
-	for round := 0; len(open) > 0 && (!isDone || q.needsEvery); round++ {
+	// An end starts no further round once it has found its match, because a rematch may take the ID meanwhile.
+	for round := 0; len(open) > 0 && !isDone; round++ {
 		if round > 0 && !c.matchBudget.pause(ctx, round, open, failures, deadline) {
 			break
 		}

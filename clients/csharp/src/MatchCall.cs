@@ -44,8 +44,6 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>An end by ID excuses no outage, because the server that it has ended may be a second one, without the players.</summary>
     private bool NeedsEvery => AsksAll && method == "end" && string.IsNullOrEmpty((string?)request["region"]);
 
-    private bool MayStop => isDone && !NeedsEvery;
-
     /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
     private Answer Best => answers.MaxBy(each => (RankOf(each.Body), each.Body.Generation, Body.Time(each.Body.StartedAt)));
 
@@ -120,13 +118,14 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     /// <summary>Throws unless it has an answer.</summary>
     private async Task AskClustersAsync()
     {
-        for (var round = 0; open.Count > 0 && !MayStop; round++)
+        // An end starts no further round once it has found its match, because a rematch may take the ID meanwhile.
+        for (var round = 0; open.Count > 0 && !isDone; round++)
         {
             var lastErrors = open.Select(errors.GetValueOrDefault);
             if (round > 0 && !await context.Budget.PauseAsync(round, lastErrors, deadline, context.Cancellation).ConfigureAwait(false)) break;
             foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
             var groups = Groups().ToList();
-            foreach (var group in groups.TakeWhile(_ => !MayStop))
+            foreach (var group in groups.TakeWhile(_ => !isDone || NeedsEvery))
             {
                 var remainingMs = Math.Max(1, deadline - Clock.NowMs);
                 var isLastChance = group == groups[^1] && group.Length == 1 && round > 0;

@@ -197,7 +197,8 @@ class MatchCall {
   async run(): Promise<[Answer, ...Answer[]]> {
     const { endpoints, budget, timeoutMs, signal } = this.#context;
     const deadline = performance.now() + timeoutMs;
-    for (let round = 0; this.#open.size > 0 && !this.#mayStop; round++) {
+    // An end starts no further round once it has found its match, because a rematch may take the ID meanwhile.
+    for (let round = 0; this.#open.size > 0 && !this.#isDone; round++) {
       const lastErrors = [...this.#open].map((each) => this.#errors.get(each));
       if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
       for (const endpoint of endpoints) endpoint.recheck();
@@ -208,14 +209,10 @@ class MatchCall {
         const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
         const attempts = group.map(async (each) => [each, await this.#attempt(each, limitMs, round)] as const);
         for (const [endpoint, outcome] of await Promise.all(attempts)) this.#note(endpoint, outcome);
-        if (this.#mayStop) break;
+        if (this.#isDone && !this.#needsEvery) break;
       }
     }
     return this.#result();
-  }
-
-  get #mayStop(): boolean {
-    return this.#isDone && !this.#needsEvery;
   }
 
   /** The endpoints of a group are asked at once. */

@@ -60,6 +60,7 @@ function answers({ by, or, match = MATCH, others = [IDLE], ...rest }: Case): str
 const ID = { matchLabels: { match: "m" } };
 const PLAYER = { lists: { players: { containsValue: "ana" } } };
 const GUEST = { lists: { guests: { containsValue: "ana" } } };
+const WITH_GUEST = serverOf("it", { state: "Allocated", lists: { guests: { capacity: 9n, values: ["ana"] } } }, FLEET);
 const CODE = { matchLabels: { room: "r1" } };
 const WITH_ROOM = { counters: { rooms: { minAvailable: 1n } } };
 const READY = { matchLabels: FLEET };
@@ -85,8 +86,8 @@ test.for<[string, string, Case]>([
   ],
   ["Y - - - - Y", "a value that also selects Ready servers", { by: PLAYER, or: PLAYER }],
   ["Y Y - - - Y", "a player with seats in another list", { by: PLAYER, ...seatIn("spectators") }],
-  ["Y Y Y - Y Y", "a value in a list without seats", { by: GUEST }],
-  ["Y Y Y Y Y Y", "a player with a seat in that list", { by: GUEST, ...seatIn("guests") }],
+  ["Y Y Y - Y Y", "a value in a list without seats", { by: GUEST, match: WITH_GUEST }],
+  ["Y Y Y Y Y Y", "a player with a seat in that list", { by: GUEST, match: WITH_GUEST, ...seatIn("guests") }],
   ["Y Y - - - Y", "a player beside capacity", { by: { ...PLAYER, ...WITH_ROOM } }],
   ["Y Y Y Y Y Y", "a player with a seat, beside capacity", { by: { ...PLAYER, ...WITH_ROOM }, ...seatIn("players") }],
 

@@ -42,6 +42,20 @@ export const OUTAGES: Scenarios = {
     expect(await client.endMatch(result)).toBe("AlreadyEnded");
   },
 
+  async "an end by ID does not wait for a failing cluster, where it could end a rematch"(open) {
+    const { eu, us, far, url } = await twoClusters();
+    const [client, direct] = [await open({ url }), await open({ url: await us.serve() })];
+    await client.allocate(match);
+    far.always = { status: 503, body: "no healthy upstream" };
+    const failed = expect(client.endMatch(match)).rejects.toMatchObject(UNAVAILABLE);
+    await expect.poll(() => eu.allocated(), POLL).toEqual([]);
+    await Promise.race([failed, sleep(3000)]);
+    await direct.allocate(match);
+    far.always = undefined;
+    await failed;
+    expect(await us.allocated()).toEqual(["us-1"]);
+  },
+
   async "an end by ID with a region needs only a URL that leads there"(open) {
     const { eu, us, near, far, url } = await twoClusters();
     await eu.forwardTo({ us });

@@ -184,7 +184,8 @@ class _MatchCall:
     async def run(self) -> list[Answer]:
         context = self._context
         deadline, number = time.monotonic() + context.timeout, 0
-        while self._open and not self._may_stop():
+        # An end starts no further round once it has found its match, because a rematch may take the ID meanwhile.
+        while self._open and not self._is_done:
             last_errors = map(self._errors.get, self._open)
             if number and not await context.budget.pause(number, last_errors, deadline, context.cancel):
                 break
@@ -198,13 +199,10 @@ class _MatchCall:
                 outcomes = await at_once([self._attempt(each, limit, number) for each in group], context.cancel)
                 for endpoint, outcome in zip(group, outcomes, strict=True):
                     self._note(endpoint, outcome)
-                if self._may_stop():
+                if self._is_done and not self._needs_every:
                     break
             number += 1
         return self._result()
-
-    def _may_stop(self) -> bool:
-        return self._is_done and not self._needs_every
 
     def _groups(self) -> list[list[Endpoint]]:
         """The endpoints of a group are asked at once."""
