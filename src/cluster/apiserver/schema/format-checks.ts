@@ -2,7 +2,9 @@
  * `format`. Strings are checked for the formats below, with or without dashes; other formats are ignored, as in
  * Kubernetes. `int32` is checked only for built-in types, since CRD schemas state their ranges explicitly.
  */
+
 import { isIPv4, isIPv6 } from "node:net";
+import { IsDate } from "typebox/format";
 import { typeInvalid } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
@@ -47,7 +49,7 @@ export const QUANTITY = "io.k8s.quantity";
 const STRING_FORMATS: ReadonlyMap<string, (text: string) => boolean> = new Map([
   ["byte", matches(/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{4})$/)],
   ["cidr", isCidr],
-  ["date", isDate],
+  ["date", IsDate],
   ["datetime", isDateTime],
   [
     "duration",
@@ -102,24 +104,12 @@ function isQuantity(text: string): boolean {
   }
 }
 
-/** `full-date` of RFC 3339, a day that exists. */
-function isDate(text: string): boolean {
-  if (!/^\d{4}-\d{2}-\d{2}$/.test(text)) return false;
-  const [year, month, day] = [Number(text.slice(0, 4)), Number(text.slice(5, 7)), Number(text.slice(8))];
-  return month >= 1 && month <= 12 && day >= 1 && day <= daysOf(year, month);
-}
-
-function daysOf(year: number, month: number): number {
-  if (month === 2) return year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0) ? 29 : 28;
-  return [4, 6, 9, 11].includes(month) ? 30 : 31;
-}
-
 /** `date-time` of RFC 3339: no leap second, and an offset or `Z` is required. */
 function isDateTime(text: string): boolean {
   const found = /^(.{10})[Tt](\d{2}):(\d{2}):(\d{2})(\.\d+)?([Zz]|[+-]\d{2}:\d{2})$/.exec(text);
   if (!found) return false;
   const [, date = "", hours, minutes, seconds] = found;
-  return isDate(date) && Number(hours) <= 23 && Number(minutes) <= 59 && Number(seconds) <= 59;
+  return IsDate(date) && Number(hours) <= 23 && Number(minutes) <= 59 && Number(seconds) <= 59;
 }
 
 function isHostname(text: string): boolean {
