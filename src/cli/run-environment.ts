@@ -1,5 +1,7 @@
 /** `run --env`. */
+
 import { InvalidArgumentError } from "commander";
+import { memberOf } from "#api/meta/json.ts";
 
 export interface Variable {
   readonly name: string;
@@ -18,7 +20,7 @@ export function addVariable(text: string, before: readonly Variable[] = []): rea
       "It must be NAME=VALUE. A name has letters, digits, '_', '.' and '-', and starts with a letter or '_'.",
     );
   if (PER_SERVER.test(name)) throw new InvalidArgumentError(`${name} is set for each server, and cannot be changed.`);
-  const value = typed ?? (Object.hasOwn(process.env, name) ? process.env[name] : undefined);
+  const value = typed ?? memberOf(process.env, name);
   if (value === undefined) throw new InvalidArgumentError(`${name} is not set in this shell: use ${name}=VALUE.`);
   const others = before.filter((each) => each.name !== name);
   return [...others, { name, value: value.replaceAll("$", () => "$$") }].sort((a, b) => (a.name < b.name ? -1 : 1));

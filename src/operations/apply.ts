@@ -1,7 +1,7 @@
 import { FLEETS } from "#api/agones/resources.ts";
 import { MAX_REQUEST_BYTES, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import { isJsonObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { isAlreadyExists, statusError, unlessNotFound } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
@@ -179,19 +179,14 @@ export function threeWayPatch(last: JsonObject, wanted: JsonObject, stored: Json
   const patch: [string, JsonValue][] = [];
   for (const [name, value] of Object.entries(wanted)) {
     if (value === undefined) continue;
-    const [before, now] = [own(last, name), own(stored, name)];
+    const [before, now] = [memberOf(last, name), memberOf(stored, name)];
     if (isJsonObject(value) && isJsonObject(now)) {
       const inner = threeWayPatch(isJsonObject(before) ? before : {}, value, now);
       if (Object.keys(inner).length > 0) patch.push([name, inner]);
     } else if (!deepEqual(value, now)) patch.push([name, value]);
   }
   for (const name of Object.keys(last)) {
-    if (own(wanted, name) === undefined && own(stored, name) !== undefined) patch.push([name, null]);
+    if (memberOf(wanted, name) === undefined && memberOf(stored, name) !== undefined) patch.push([name, null]);
   }
   return Object.fromEntries(patch);
-}
-
-/** Ignores inherited properties such as `constructor`. */
-function own(object: JsonObject, name: string): JsonValue | undefined {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
 }

@@ -1,5 +1,5 @@
 import { formatDuration, parseDuration } from "#api/meta/duration.ts";
-import { isJsonObject, type JsonObject, parseJson } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, memberOf, parseJson } from "#api/meta/json.ts";
 import { parseQuantity, type Quantity, quantityToString } from "#api/meta/quantity.ts";
 import { nearestWord } from "./nearest-word.ts";
 
@@ -188,7 +188,7 @@ function readFlags(options: Options, argv: readonly string[]) {
   const left = [...argv];
   for (let argument = left.shift(); argument !== undefined; argument = left.shift()) {
     const [, name = "", given] = /^--([^=]+)(?:=(.*))?$/s.exec(longForm(options, argument)) ?? [];
-    const option = Object.hasOwn(options, name) ? options[name] : undefined;
+    const option = memberOf(options, name);
     if (!option) {
       problems.push(noSuchFlag(options, argument));
       // Skip the unknown flag's value too.

@@ -1,8 +1,9 @@
 /** The filter `freeSeats` of `ListMatches`. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
+import { memberOf } from "#api/meta/json.ts";
 import type { ListMatchesRequest } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { own } from "#rules/allocation/selectors.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { ELIGIBILITY, eligibilityOf } from "#rules/gameserver/eligibility.ts";
 
@@ -30,6 +31,6 @@ const isClosedByDrain = (server: GameServer): boolean =>
 /** A match that a drain has closed offers no seats. */
 export function offeredSeats(server: GameServer, name: string): Seats | undefined {
   if (isClosedByDrain(server)) return undefined;
-  const list = own(server.status?.lists, name);
+  const list = memberOf(server.status?.lists, name);
   return list && { count: list.values?.length ?? 0, capacity: Number(list.capacity ?? 0n) };
 }

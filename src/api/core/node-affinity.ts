@@ -1,4 +1,5 @@
 /** Which nodes a Pod accepts and prefers: node selectors, node affinity and tolerations. */
+import { memberOf } from "#api/meta/json.ts";
 import { type Node, OS_LABEL, type Taint } from "./node.ts";
 import type { Pod, PodSpec, Toleration } from "./pod.ts";
 import { isProcessNode } from "./pod-requests.ts";
@@ -74,7 +75,7 @@ function requirementHolds(
   { key, operator, values = [] }: NodeRequirement,
   labels: Readonly<Record<string, string>>,
 ): boolean {
-  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
+  const value = memberOf(labels, key);
   switch (operator) {
     case "In":
       return value !== undefined && values.includes(value);

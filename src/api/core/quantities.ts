@@ -1,4 +1,5 @@
 /** Finds and normalizes the resource quantities in a pod template. */
+import { memberOf } from "#api/meta/json.ts";
 import { child, type FieldError, index, invalid, key } from "../meta/field.ts";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "../meta/json.ts";
 import { parseQuantity, QuantityError, quantityToString } from "../meta/quantity.ts";
@@ -57,7 +58,7 @@ function changed(
 ): JsonValue {
   if (!isJsonObject(value)) return value;
   const news = names.flatMap((name) => {
-    const before = Object.hasOwn(value, name) ? value[name] : undefined;
+    const before = memberOf(value, name);
     const after = before === undefined ? undefined : change(name, before);
     return after === before ? [] : [[name, after] as const];
   });

@@ -1,5 +1,7 @@
 /** OpenAPI definitions of the built-in Kubernetes types: their structure, without descriptions and defaults. */
+
 import { createRequire } from "node:module";
+import { memberOf } from "#api/meta/json.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../meta/json.ts";
 import { lazy } from "../meta/lazy.ts";
 
@@ -14,7 +16,7 @@ const definitions = lazy((): JsonObject => {
  * Throws `RangeError` for a name that is not among the built-in types.
  */
 export function kubernetesSchema(name: string): JsonObject {
-  const definition = Object.hasOwn(definitions(), name) ? definitions()[name] : undefined;
+  const definition = memberOf(definitions(), name);
   if (!isJsonObject(definition)) throw new RangeError(`unknown built-in definition ${name}`);
   return definition;
 }

@@ -1,4 +1,5 @@
 /** The fixed list of reasons why a game server ends. */
+import { memberOf } from "#api/meta/json.ts";
 import { END_REASON_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import type { StopFailure } from "../core/container-exit.ts";
@@ -65,7 +66,7 @@ export const STOP_FAILURES: Readonly<Record<StopFailure, string>> = {
 
 /** A clause to append to a reason's summary. Empty unless the stop failed. A newer controller may know more failures. */
 export const describeFailedStop = (failure: StopFailure | undefined): string =>
-  failure ? `, and the game ${Object.hasOwn(STOP_FAILURES, failure) ? STOP_FAILURES[failure] : "failed to stop"}` : "";
+  failure ? `, and the game ${memberOf(STOP_FAILURES, failure) ?? "failed to stop"}` : "";
 
 interface Ended {
   /** `Unhealthy` stands for a failure whose cause is not known. */

@@ -1,5 +1,5 @@
 /** Equality of JSON values: exact (`deepEqual`), and as a typed Kubernetes object would compare (`semanticEqual`). */
-import { isJsonObject, type JsonArray, type JsonObject } from "./json.ts";
+import { isJsonObject, type JsonArray, type JsonObject, memberOf } from "./json.ts";
 import { compareQuantities, parseQuantity, type Quantity } from "./quantity.ts";
 
 /** A JSON value or a typed object that is one. */
@@ -11,7 +11,7 @@ export function deepEqual(a: Member, b: Member): boolean {
   if (typeof a === "bigint" || typeof b === "bigint") return sameInteger(a, b);
   if (Array.isArray(a)) return Array.isArray(b) && sameItems(a, b, deepEqual);
   if (!isJsonObject(a) || !isJsonObject(b)) return false;
-  for (const name in a) if (!deepEqual(a[name], own(b, name))) return false;
+  for (const name in a) if (!deepEqual(a[name], memberOf(b, name))) return false;
   for (const name in b) if (b[name] !== undefined && !Object.hasOwn(a, name)) return false;
   return true;
 }
@@ -23,11 +23,6 @@ function sameInteger(a: Member, b: Member): boolean {
 
 function sameItems(a: JsonArray, b: JsonArray, equal: (a: Member, b: Member) => boolean): boolean {
   return a.length === b.length && a.every((item, position) => equal(item, b[position]));
-}
-
-/** Own members alone: a key such as `__proto__` or `constructor` reads nothing inherited. */
-function own(object: JsonObject, name: string): Member {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
 /** Members whose value is a map with free keys: there a key counts, whatever its value. */
@@ -113,7 +108,7 @@ function zeroIsAbsent(value: Member): Member {
 
 function sameMembers(a: JsonObject, b: JsonObject): boolean {
   return [...new Set([...Object.keys(a), ...Object.keys(b)])].every((name) => {
-    const [left, right] = [own(a, name), own(b, name)];
+    const [left, right] = [memberOf(a, name), memberOf(b, name)];
     if (left === right || IGNORED.has(name)) return true;
     if (SELECTORS.has(name) && isJsonObject(left) !== isJsonObject(right)) return false;
     const { absent } = QUANTITIES.get(name) ?? {};
@@ -130,7 +125,7 @@ function sameMap(a: JsonObject, b: JsonObject, equal: (a: Member, b: Member) => 
   const names = Object.keys(a);
   return (
     names.length === Object.keys(b).length &&
-    names.every((name) => Object.hasOwn(b, name) && equal(a[name], own(b, name)))
+    names.every((name) => Object.hasOwn(b, name) && equal(a[name], memberOf(b, name)))
   );
 }
 

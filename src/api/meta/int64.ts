@@ -1,5 +1,5 @@
 /** From wire JSON to memory: the members that a schema calls int64 become `bigint`. */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "./json.ts";
+import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf } from "./json.ts";
 
 type Convert = (value: JsonValue) => JsonValue;
 
@@ -40,7 +40,7 @@ function convertItems(items: JsonArray, convert: Convert): JsonArray {
 function convertMembers(object: JsonObject, members: ReadonlyMap<string, Convert>, others?: Convert): JsonObject {
   const changed: [string, JsonValue][] = [];
   for (const name of others ? Object.keys(object) : members.keys()) {
-    const value = Object.hasOwn(object, name) ? object[name] : undefined;
+    const value = memberOf(object, name);
     if (value === undefined) continue;
     const converted = (members.get(name) ?? others)?.(value) ?? value;
     if (converted !== value) changed.push([name, converted]);

@@ -85,3 +85,8 @@ export function stringifyJson(value: unknown, indent?: number): string {
 export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/** The value of a key. Unlike `map[key]`, it reads nothing inherited for a key such as `constructor` or `__proto__`. */
+export function memberOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
+  return map && Object.hasOwn(map, key) ? map[key] : undefined;
+}

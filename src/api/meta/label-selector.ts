@@ -1,4 +1,5 @@
 /** apimachinery label selectors, in structured (`meta/v1`) and text form. */
+import { memberOf } from "./json.ts";
 import { integerOf, type Requirement, requirement, SET_OPERATORS, SelectorError } from "./label-requirement.ts";
 import { quoted } from "./quote.ts";
 
@@ -45,7 +46,7 @@ function requirementsOf({ matchLabels, matchExpressions }: LabelSelector): reado
 }
 
 function testOf({ key, operator, values }: Requirement): (labels: Labels) => boolean {
-  const labelOf = (labels: Labels) => (Object.hasOwn(labels, key) ? labels[key] : undefined);
+  const labelOf = (labels: Labels) => memberOf(labels, key);
   const among = new Set(values);
   switch (operator) {
     case "In":

@@ -1,10 +1,12 @@
 /** A fleet as a policy sees it, and which of its servers are no buffer. */
+
 import type { AggregatedStatus } from "#api/agones/common.ts";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { counterLimit, listLimit } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { memberOf } from "#api/meta/json.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
@@ -149,13 +151,9 @@ function withoutFreeSlots(total: AggregatedStatus, fill: Fill, { status }: GameS
 
 export function fillOf(kind: CapacityKind, from: Slots | undefined, key: string): Fill | undefined {
   if (kind === "counter") {
-    const counter = entryOf(from?.counters, key);
+    const counter = memberOf(from?.counters, key);
     return counter && { count: counter.count ?? 0n, capacity: counterLimit(counter) };
   }
-  const list = entryOf(from?.lists, key);
+  const list = memberOf(from?.lists, key);
   return list && { count: BigInt(list.values?.length ?? 0), capacity: listLimit(list) };
-}
-
-export function entryOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
-  return map && Object.hasOwn(map, key) ? map[key] : undefined;
 }

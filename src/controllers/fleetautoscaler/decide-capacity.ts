@@ -3,6 +3,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { controllerOf, isControlledBy } from "#api/meta/object.ts";
 import { deletionOrder } from "#rules/fleet/deletion-order.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
@@ -10,7 +11,6 @@ import { isMarked } from "../gameserverset/decide-overflow.ts";
 import {
   avoidedServers,
   type CapacityKind,
-  entryOf,
   type Fill,
   type FleetView,
   fillOf,
@@ -253,7 +253,7 @@ function wholeFleet(
 
 /** Missing totals are expected in an empty fleet, but are an error once it has servers. */
 function totalsOf({ status }: Fleet, kind: CapacityKind, key: string): AggregatedStatus {
-  const totals = entryOf(kind === "counter" ? status?.counters : status?.lists, key);
+  const totals = memberOf(kind === "counter" ? status?.counters : status?.lists, key);
   if (totals) return totals;
   if ((status?.replicas ?? 0) === 0) return {};
   throw new PolicyError(`the fleet's status has no ${kind} ${JSON.stringify(key)}`);

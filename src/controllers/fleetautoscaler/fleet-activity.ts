@@ -1,9 +1,11 @@
 /** Feeds each adaptive buffer with what its fleet's servers do. Fleets without one cost a map lookup for each event. */
+
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";
 import { type BufferUnit, buffersOf, describeUnit } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { isRetired } from "#rules/gameserver/drain.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
@@ -11,7 +13,7 @@ import { isClosedToBackfills } from "#rules/match/marks.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";
-import { entryOf, fillOf } from "./decide-avoided.ts";
+import { fillOf } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
 
 export interface FleetActivityOptions {
@@ -194,4 +196,4 @@ function capacityOf(server: GameServer, unit: BufferUnit): Capacity | undefined 
 const inUse = ({ status }: Fleet, unit: BufferUnit): number =>
   unit.kind === "server"
     ? (status?.allocatedReplicas ?? 0)
-    : Number(entryOf(unit.kind === "counter" ? status?.counters : status?.lists, unit.key)?.count ?? 0);
+    : Number(memberOf(unit.kind === "counter" ? status?.counters : status?.lists, unit.key)?.count ?? 0);

@@ -4,13 +4,14 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { buffersOf } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
+import { memberOf } from "#api/meta/json.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { isClosedToBackfills } from "#rules/match/marks.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { type CapacityKind, entryOf, fillOf } from "../fleetautoscaler/decide-avoided.ts";
+import { type CapacityKind, fillOf } from "../fleetautoscaler/decide-avoided.ts";
 import { boundsOf, effectivePolicy } from "../fleetautoscaler/decide-behavior.ts";
 import { bufferOf } from "../fleetautoscaler/decide-size.ts";
 import { type ControllerInformers, serversOfFleet } from "../informers.ts";
@@ -96,7 +97,7 @@ function slotFleets({ autoscalers, fleets, clock }: CapacitySources): SlotFleet[
 }
 
 function bufferSlots({ fleet: { status }, autoscaler, kind, key, bufferSize }: SlotFleet): number {
-  const inUse = entryOf(kind === "counter" ? status?.counters : status?.lists, key)?.allocatedCount ?? 0n;
+  const inUse = memberOf(kind === "counter" ? status?.counters : status?.lists, key)?.allocatedCount ?? 0n;
   try {
     return Number(bufferOf(bufferSize, inUse, boundsOf(autoscaler, undefined)));
   } catch {

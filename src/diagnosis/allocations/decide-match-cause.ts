@@ -1,9 +1,11 @@
 /** How many of each fleet's recent matches failed, and whether that is enough to be the headline. */
+
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { END_REASONS, type EndReason, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
 import { nodeToBlame } from "./decide-bad-nodes.ts";
@@ -80,8 +82,7 @@ interface Sample extends MatchCounts {
 const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
 
 /** A newer controller may know more reasons. */
-const outcomeOf = ({ reason }: Ending) =>
-  Object.hasOwn(END_REASONS, reason) ? END_REASONS[reason].outcome : undefined;
+const outcomeOf = ({ reason }: Ending) => memberOf(END_REASONS, reason)?.outcome;
 
 /** A failed launch with a caller's values is the build's fault only if the fleet's controller has found so. */
 const suspectsCaller = (fleet: Fleet | undefined, { parameters }: Ending): boolean =>

@@ -1,7 +1,7 @@
 /** Predicts, without Helm, what the chart says about a values file. The rules are generated together with the chart. */
 import { Errors } from "typebox/schema";
 import { Settings } from "typebox/system";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import chart from "./chart.generated.json" with { type: "json" };
 import { conflicts, type Values } from "./conflicts.ts";
 
@@ -44,7 +44,7 @@ const findings = (verdict: ValueFinding["verdict"], problems: readonly Problem[]
 /** Merges as Helm does: null removes a default, and a list replaces one. Returns a copy. */
 function withDefaults(defaults: JsonObject, given: JsonObject): Mutable {
   const entries = Object.entries({ ...defaults, ...given }).flatMap(([key, value]): [string, unknown][] => {
-    const base: JsonValue | undefined = Object.hasOwn(defaults, key) ? defaults[key] : undefined;
+    const base: JsonValue | undefined = memberOf(defaults, key);
     if (value === null && base !== undefined) return [];
     if (isJsonObject(value)) return [[key, withDefaults(isJsonObject(base) ? base : {}, value)]];
     return [[key, typeof value === "bigint" ? Number(value) : value]];

@@ -4,10 +4,11 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { counterLimit, INT64_MAX, listLimit } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { readMatch } from "../match/read.ts";
 import { seatsMatcher } from "./hold-seats.ts";
-import { own, selectorMatcher } from "./selectors.ts";
+import { selectorMatcher } from "./selectors.ts";
 
 /** A server hosts at most one world, and must have room for its first request. True for a request without a world. */
 export const canOpen = (spec: GameServerAllocationSpec, server: GameServer): boolean =>
@@ -46,7 +47,7 @@ export function roomMatcher(
 /** Why the server would lack room for the request even if it were empty. Undefined if it is only full. */
 export function whyNeverRoom(spec: GameServerAllocationSpec, { status }: GameServer): string | undefined {
   const lacks = (kind: "counter" | "list", name: string, needed: bigint, newCapacity?: bigint): string | undefined => {
-    const found = own<{ readonly capacity?: bigint }>(status?.[`${kind}s`], name);
+    const found = memberOf<{ readonly capacity?: bigint }>(status?.[`${kind}s`], name);
     if (!found) return `has no ${kind} ${quoted(name)}`;
     const capacity = newCapacity ?? found.capacity ?? 0n;
     if (needed <= capacity) return undefined;
@@ -61,10 +62,10 @@ export function whyNeverRoom(spec: GameServerAllocationSpec, { status }: GameSer
   // Only held seats need their list to exist. Other changes to a missing list or counter are skipped.
   return [
     ...Object.entries(spec.lists ?? {})
-      .filter(([name, { holdSeconds }]) => holdSeconds || own(status?.lists, name))
+      .filter(([name, { holdSeconds }]) => holdSeconds || memberOf(status?.lists, name))
       .map(([name, { addValues, capacity }]) => lacks("list", name, BigInt(new Set(addValues).size), capacity)),
     ...Object.entries(spec.counters ?? {})
-      .filter(([name, { action }]) => action === "Increment" && own(status?.counters, name))
+      .filter(([name, { action }]) => action === "Increment" && memberOf(status?.counters, name))
       .map(([name, { amount = 0n, capacity }]) => lacks("counter", name, amount, capacity)),
     ofSelectors.every(Boolean) ? ofSelectors[0] : undefined,
   ].find(Boolean);

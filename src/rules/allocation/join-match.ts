@@ -1,7 +1,9 @@
 /** Whether one particular match takes a party, and what that changes on its server. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { shown } from "#api/meta/quote.ts";
 import { drainWarning } from "../gameserver/drain.ts";
 import { REACHABLE } from "../gameserver/eligibility.ts";
@@ -12,7 +14,7 @@ import { transition } from "../match/transition.ts";
 import { type Applied, withActions } from "./apply.ts";
 import { ANNOTATIONS_BUDGET, seatClauses } from "./hold-seats.ts";
 import type { Host } from "./join-world.ts";
-import { isKeptForCheck, own } from "./selectors.ts";
+import { isKeptForCheck } from "./selectors.ts";
 
 export interface Party {
   readonly players: readonly string[];
@@ -41,7 +43,7 @@ export const seatsOf = ({ players, list, holdSeconds }: Party): Pick<GameServerA
  * then. Afterwards the game sends its players away, and may still list them.
  */
 export function passesDrain({ players, list }: Party, server: GameServer, now: number): boolean {
-  const listed = new Set(own(server.status?.lists, list)?.values);
+  const listed = new Set(memberOf(server.status?.lists, list)?.values);
   return players.every((player) => listed.has(player)) && now < (drainWarning(server)?.deadline ?? Infinity);
 }
 
@@ -57,7 +59,7 @@ export function refusalOfMatch(join: Join, server: GameServer, now: number): Err
   if (join.matchId ? markOf(server, join.matchId).replaced : isWhollyReplaced(server))
     return refuse("SERVER_ENDED", "has ended: Replaced");
   if (isKeptForCheck(server, {})) return refuse("MATCH_UNAVAILABLE", "belongs to stadion check");
-  const list = own(server.status?.lists, join.list);
+  const list = memberOf(server.status?.lists, join.list);
   if (!list) {
     const others = Object.keys(server.status?.lists ?? {}).map((name) => shown(name));
     const hint = others.length > 0 ? `only ${others.slice(0, 5).join(", ")}` : "declare it in the template's lists";

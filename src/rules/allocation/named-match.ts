@@ -1,4 +1,5 @@
 /** Tells selectors that name one running match from those that describe a kind of server. */
+
 import { FLEET_LABEL, GROUP, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type {
@@ -7,10 +8,10 @@ import type {
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
+import { memberOf } from "#api/meta/json.ts";
 import type { LabelSelectorRequirement } from "#api/meta/label-selector.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 import { isInMatch } from "../match/read.ts";
-import { own } from "./selectors.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
@@ -47,7 +48,7 @@ const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean 
 
 /** Games show room through a flag, so a label names nothing if it is a boolean or the request changes it. */
 const mayBeName = ([key, value]: Name, spec: GameServerAllocationSpec): boolean =>
-  key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (own(spec.metadata?.labels, key) ?? value) === value;
+  key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (memberOf(spec.metadata?.labels, key) ?? value) === value;
 
 const possibleNames = ({ matchLabels }: GameServerSelector, spec: GameServerAllocationSpec): Name[] =>
   Object.entries(matchLabels ?? {}).filter((label) => mayBeName(label, spec));
@@ -60,7 +61,7 @@ function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): 
     containsValue ? [[key, containsValue] as const] : [],
   );
   const labels = possibleNames(selector, spec).filter(
-    ([key]) => own(spec.metadata?.labels, key) !== undefined || !asksForRoom(selector),
+    ([key]) => memberOf(spec.metadata?.labels, key) !== undefined || !asksForRoom(selector),
   );
   return { members, labels };
 }
@@ -83,7 +84,7 @@ export function nameTests(selector: GameServerSelector, spec: GameServerAllocati
 }
 
 const hasMember = (from: Pick<NonNullable<GameServer["status"]>, "lists"> | undefined, [list, value]: Name): boolean =>
-  own(from?.lists, list)?.values?.includes(value) ?? false;
+  memberOf(from?.lists, list)?.values?.includes(value) ?? false;
 
 const isOnIdleServer = (member: Name, peers: Peers): boolean =>
   peers.idle().some(({ status }) => hasMember(status, member));
@@ -94,12 +95,12 @@ function isTerminatingMember(member: Name, spec: GameServerAllocationSpec, peers
   return (
     peers.terminating().some((server) => hasMember(server.status, member) && !hasMember(server.spec, member)) &&
     !isOnIdleServer(member, peers) &&
-    !readySelectors(spec).some(({ lists }) => own(lists, list)?.containsValue === value)
+    !readySelectors(spec).some(({ lists }) => memberOf(lists, list)?.containsValue === value)
   );
 }
 
 function isTerminatingLabel([key, value]: Name, spec: GameServerAllocationSpec, peers: Peers): boolean {
-  const [server, other] = peers.terminating().filter(({ metadata }) => own(metadata.labels, key) === value);
+  const [server, other] = peers.terminating().filter(({ metadata }) => memberOf(metadata.labels, key) === value);
   if (!server) return false;
   if (key === MATCH_LABEL) return true;
   const isSame = ({ metadata }: GameServer): boolean => metadata.uid === server.metadata.uid;
@@ -112,7 +113,7 @@ function isTerminatingLabel([key, value]: Name, spec: GameServerAllocationSpec, 
  */
 export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerAllocationSpec): boolean {
   if (selector.gameServerState !== "Allocated") return false;
-  return own(selector.matchLabels, MATCH_LABEL) !== undefined || playersIn(selector, spec).length > 0;
+  return memberOf(selector.matchLabels, MATCH_LABEL) !== undefined || playersIn(selector, spec).length > 0;
 }
 
 /** The selector's list values that the request uses as it would a player. */
@@ -121,7 +122,7 @@ function playersIn(selector: GameServerSelector, spec: GameServerAllocationSpec)
   const ready = spec.selectors?.find(({ gameServerState }) => gameServerState !== "Allocated");
   return namesIn(selector, spec).members.filter(
     ([list, value]) =>
-      own(ready?.lists, list)?.containsValue !== value &&
+      memberOf(ready?.lists, list)?.containsValue !== value &&
       (seatLists.length > 0 ? seatLists.includes(list) : !asksForRoom(selector)),
   );
 }
@@ -153,11 +154,11 @@ export function certainNameTest(
   spec: GameServerAllocationSpec,
 ): (server: GameServer) => boolean {
   const isNamed =
-    own(selector.matchLabels, MATCH_LABEL) !== undefined ||
+    memberOf(selector.matchLabels, MATCH_LABEL) !== undefined ||
     requiredLabels(selector).some(({ key }) => key === WORLD_LABEL);
   const values = Object.values(selector.matchLabels ?? {});
   const players = playersIn(selector, spec).filter(
-    ([list]) => list === DEFAULT_SEAT_LIST || own(spec.lists, list)?.holdSeconds,
+    ([list]) => list === DEFAULT_SEAT_LIST || memberOf(spec.lists, list)?.holdSeconds,
   );
   return (server) =>
     isNamed || values.includes(server.metadata.name ?? "") || players.some((each) => !hasMember(server.spec, each));
@@ -178,7 +179,7 @@ export function avoidsReplaced(selector: GameServerSelector, spec: GameServerAll
   const hasPlayer = Object.values(selector.lists ?? {}).some(({ containsValue }) => containsValue);
   if (selector.gameServerState !== "Allocated" || hasPlayer) return false;
   // For a world, `mayOpenWorld` requires a name.
-  if (spec.exclusiveKey) return own(selector.matchLabels, MATCH_LABEL) !== undefined;
+  if (spec.exclusiveKey) return memberOf(selector.matchLabels, MATCH_LABEL) !== undefined;
   // A backfill wants its label on a new server too, so it selects or sets it there.
   const ofNewServer = readySelectors(spec).flatMap((ready) => [
     ...requiredLabels(ready).map(({ key }) => key),
@@ -200,7 +201,7 @@ const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServe
   selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");
 
 const selectsReadyBy = (spec: GameServerAllocationSpec, key: string): boolean =>
-  readySelectors(spec).some(({ matchLabels }) => own(matchLabels, key) !== undefined);
+  readySelectors(spec).some(({ matchLabels }) => memberOf(matchLabels, key) !== undefined);
 
 /**
  * Tells a label such as a room from one such as a game mode. A request for a mode wants it on a new server too, so it selects or
@@ -210,7 +211,7 @@ const isCallersLabel = (key: string, spec: GameServerAllocationSpec): boolean =>
   !key.startsWith(`${GROUP}/`) &&
   readySelectors(spec).length > 0 &&
   !selectsReadyBy(spec, key) &&
-  own(spec.metadata?.labels, key) === undefined;
+  memberOf(spec.metadata?.labels, key) === undefined;
 
 /** Even the labels of the template are unique to such a server. */
 function isAloneInFleet({ metadata }: GameServer, peers: Peers): boolean {

@@ -6,6 +6,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
+import { memberOf } from "#api/meta/json.ts";
 import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { markOf } from "../match/marks.ts";
@@ -45,10 +46,10 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
   if (gates.PlayerAllocationFilter && selector.players) tests.push(playersTest(selector.players));
   if (gates.CountsAndLists) {
     for (const [name, wanted] of Object.entries(selector.counters ?? {})) {
-      tests.push(({ status }) => counterMatches(own(status?.counters, name), wanted));
+      tests.push(({ status }) => counterMatches(memberOf(status?.counters, name), wanted));
     }
     for (const [name, wanted] of Object.entries(selector.lists ?? {})) {
-      tests.push(({ status }) => listMatches(own(status?.lists, name), wanted));
+      tests.push(({ status }) => listMatches(memberOf(status?.lists, name), wanted));
       if (wanted.containsValue) tests.push((server) => !hasLostItsPlayers(server));
     }
   }
@@ -91,10 +92,6 @@ function listMatches(list: ListStatus | undefined, wanted: ListSelector): boolea
 
 function within(value: bigint, min: bigint | undefined, max: bigint | undefined): boolean {
   return value >= (min ?? 0n) && (!max || value <= max);
-}
-
-export function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
-  return map && Object.hasOwn(map, name) ? map[name] : undefined;
 }
 
 /** One condition on a server, with its description. */

@@ -1,7 +1,9 @@
 /** Which of two servers a list of priorities prefers. */
+
 import type { Priority } from "#api/agones/common.ts";
 import { counterRoom, listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { memberOf } from "#api/meta/json.ts";
 
 /**
  * The capacity minus the count or number of values, for a priority's key. Negative if over capacity, and undefined if
@@ -9,11 +11,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
  */
 export function availableCapacity({ status }: GameServer, { type, key = "" }: Priority): bigint | undefined {
   if (type === "Counter") {
-    const counter = own(status?.counters, key);
+    const counter = memberOf(status?.counters, key);
     return counter && counterRoom(counter);
   }
   if (type === "List") {
-    const list = own(status?.lists, key);
+    const list = memberOf(status?.lists, key);
     return list && listRoom(list);
   }
   return undefined;
@@ -34,8 +36,4 @@ export function comparePriorities(priorities: readonly Priority[], a: GameServer
     return first < second === (priority.order !== "Descending") ? -1 : 1;
   }
   return 0;
-}
-
-function own<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
-  return map && Object.hasOwn(map, key) ? map[key] : undefined;
 }

@@ -1,7 +1,9 @@
 /** Decides how an SDK call changes a counter. */
+
 import type { CounterStatus } from "#api/agones/common.ts";
 import { counterLimit, withCount } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { memberOf } from "#api/meta/json.ts";
 
 /**
  * A relative change, which preserves concurrent updates by other writers. The result is `count` (or the stored count)
@@ -30,8 +32,7 @@ export interface CounterRequest {
 
 /** The counter of that name, or `undefined`. */
 export function counterOf({ status }: GameServer, name: string): CounterStatus | undefined {
-  const counters = status?.counters;
-  return counters && Object.hasOwn(counters, name) ? counters[name] : undefined;
+  return memberOf(status?.counters, name);
 }
 
 /** Applies capacity, count and difference in that order. If any is invalid, returns an error and applies none. */

@@ -1,4 +1,5 @@
 /** Converts our type schemas to CustomResourceDefinition schemas. */
+import { memberOf } from "#api/meta/json.ts";
 import { inlineObjectMetaSchema, inlinePodTemplateSchema } from "../../core/schemas.ts";
 import { child, index, key } from "../../meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../meta/json.ts";
@@ -88,7 +89,7 @@ export function findUnknown(schema: JsonObject, value: JsonValue | undefined, pa
     return Object.entries(value).flatMap(([name, each]) => findUnknown(additionalProperties, each, key(path, name)));
   if (!isJsonObject(properties)) return [];
   return Object.entries(value).flatMap(([name, each]) => {
-    const member = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    const member = memberOf(properties, name);
     const at = child(path, name);
     return isJsonObject(member) ? findUnknown(member, each, at) : [{ path: at, name, properties }];
   });

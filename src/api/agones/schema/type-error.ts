@@ -1,4 +1,5 @@
 /** Checks that JSON can be decoded as a schema's type: value types, integer ranges and timestamps only. */
+import { memberOf } from "#api/meta/json.ts";
 import { child, index, key } from "../../meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "../../meta/json.ts";
 import { isTime } from "../../meta/time.ts";
@@ -55,7 +56,7 @@ function memberError(schema: JsonObject, object: JsonObject, path: string): stri
     if (object[name] === undefined) return `${child(path, name)}: is required`;
   }
   for (const [name, value] of Object.entries(object)) {
-    const member = Object.hasOwn(properties, name) ? properties[name] : undefined;
+    const member = memberOf(properties, name);
     if (value === undefined || (value === null && !isJsonObject(others))) continue;
     const at = isJsonObject(member) ? child(path, name) : key(path, name);
     const known = isJsonObject(member) ? member : others;

@@ -1,6 +1,6 @@
 /** Finds a JSON Patch between two values. */
 import { deepEqual } from "../equality.ts";
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, stringifyJson } from "../json.ts";
+import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf, stringifyJson } from "../json.ts";
 import type { JsonPatchOperation } from "./json-patch.ts";
 
 /** If more items than this differ, the array is replaced whole. */
@@ -26,7 +26,7 @@ function diffAt(operations: JsonPatchOperation[], path: string, from: JsonValue,
 function diffObjects(operations: JsonPatchOperation[], path: string, from: JsonObject, to: JsonObject): void {
   for (const [name, before] of Object.entries(from)) {
     if (before === undefined) continue;
-    const after = Object.hasOwn(to, name) ? to[name] : undefined;
+    const after = memberOf(to, name);
     if (after === before) continue;
     if (after === undefined) operations.push({ op: "remove", path: pointerTo(path, name) });
     else diffAt(operations, pointerTo(path, name), before, after);

@@ -1,6 +1,6 @@
 /** Extra validation for objects that have a scale subresource. */
 import { type FieldError, invalid } from "#api/meta/field.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import type { ObjectSchema, ScalePaths } from "../resource-definition.ts";
 
 const MAX_REPLICAS = 2147483647;
@@ -60,7 +60,7 @@ function finder(path: string): (object: JsonObject) => Found {
       if (value === undefined || value === null) return {};
       if (!isJsonObject(value))
         return { error: wrongType(`.${steps.slice(0, position + 1).join(".")}`, value, "map[string]interface{}") };
-      value = Object.hasOwn(value, step) ? value[step] : undefined;
+      value = memberOf(value, step);
     }
     return value === undefined ? {} : { value };
   };

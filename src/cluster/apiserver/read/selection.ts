@@ -1,6 +1,6 @@
 /** Label and field selectors of a list, a watch or a collection's deletion. */
 
-import type { JsonObject } from "#api/meta/json.ts";
+import { type JsonObject, memberOf } from "#api/meta/json.ts";
 import { labelSelectorMatcher, parseLabelSelector, SelectorError } from "#api/meta/label-selector.ts";
 import { badRequest } from "#api/meta/status.ts";
 import { type FieldSelectorTerm, parseFieldSelector } from "../field-selector.ts";
@@ -54,7 +54,7 @@ function readerOf({ definition, rules }: ServedResource, field: string): (object
     return (object) => textAt(object, "metadata", field.slice("metadata.".length));
   if (definition.selectablePaths?.includes(`.${field}`)) return (object) => textAt(object, ...field.split("."));
   const fields = rules.selectableFields ?? {};
-  const read = Object.hasOwn(fields, field) ? fields[field] : undefined;
+  const read = memberOf(fields, field);
   if (!read) throw new SelectorError(`field label not supported: ${field}`);
   return read;
 }

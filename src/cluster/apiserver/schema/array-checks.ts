@@ -1,7 +1,7 @@
 /** Items of an array: each item's own schema, counts, `uniqueItems`, and `x-kubernetes-list-type`. */
 import { duplicate, index, invalid, tooMany } from "#api/meta/field.ts";
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { memberOf, setMember } from "./members.ts";
+import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
+import { setMember } from "./members.ts";
 import type { SchemaNode } from "./node.ts";
 import { tooDeep } from "./object-checks.ts";
 import { identityOf } from "./values.ts";

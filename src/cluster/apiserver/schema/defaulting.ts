@@ -4,8 +4,8 @@
  */
 
 import { MAX_DEPTH } from "#api/meta/input-limits.ts";
-import type { JsonObject, JsonValue } from "#api/meta/json.ts";
-import { copyBefore, type MutableObject, memberOf, setMember } from "./members.ts";
+import { type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
+import { copyBefore, type MutableObject, setMember } from "./members.ts";
 import type { SchemaNode } from "./node.ts";
 
 /** Applies defaults. Returns the same reference if nothing was missing. */

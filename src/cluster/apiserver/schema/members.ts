@@ -21,8 +21,3 @@ export function copyBefore(source: JsonObject, key: string): MutableObject {
   }
   return copy;
 }
-
-/** A member's value; `undefined` when absent, also for names that every JavaScript object inherits. */
-export function memberOf(source: JsonObject, key: string): JsonValue | undefined {
-  return Object.hasOwn(source, key) ? source[key] : undefined;
-}

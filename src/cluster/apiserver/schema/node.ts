@@ -1,6 +1,5 @@
 /** A schema as a tree of nodes that are read when a value first reaches them: a large schema costs nothing at start-up. */
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { memberOf } from "./members.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import type { JsonKind } from "./values.ts";
 import type { Validate } from "./violations.ts";
 

@@ -1,7 +1,6 @@
 /** Members of an object: counts, unknown members, each member's own schema, `required`, and the type of embedded resources. */
 import { child, type FieldError, invalid, required, tooMany } from "#api/meta/field.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { memberOf } from "./members.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import type { SchemaNode } from "./node.ts";
 import type { Validate, Violations } from "./violations.ts";
 

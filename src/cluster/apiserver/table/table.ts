@@ -1,7 +1,6 @@
 /** Tables (meta.k8s.io/v1), as kubectl asks for them. */
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import type { ResourceDefinition, TableColumn } from "../resource-definition.ts";
-import { memberOf } from "../schema/members.ts";
 
 /** What a row carries besides its cells: the object's metadata, the whole object, or nothing. */
 export type IncludeObject = "Metadata" | "Object" | "None";
