@@ -6,7 +6,7 @@
 import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
 import { withOwnersOf } from "./field-tracking.ts";
 import { ERASES_STATE } from "./replaced-servers.ts";
 
@@ -108,17 +108,14 @@ const isInStatus = ([part]: FieldPath): boolean => part === "status";
 
 const asObject = (value: JsonValue | undefined): JsonObject => (isJsonObject(value) ? value : {});
 
-const valueAt = (object: JsonObject, path: FieldPath): JsonValue | undefined =>
-  path.reduce<JsonValue | undefined>((value, name) => asObject(value)[name], object);
-
 const hasAny = (object: JsonObject, paths: readonly FieldPath[]): boolean =>
-  paths.some((path) => valueAt(object, path) !== undefined);
+  paths.some((path) => valueAt(object, ...path) !== undefined);
 
 const hasAnyInCel = (variable: string, paths: readonly FieldPath[]): string =>
   `(${paths.map((path) => `${[variable, ...path].join(".?")}.hasValue()`).join(" || ")})`;
 
 const withValuesOf = (source: JsonObject, paths: readonly FieldPath[], target: JsonObject): JsonObject =>
-  paths.reduce((object, path) => withValue(object, path, valueAt(source, path)), target);
+  paths.reduce((object, path) => withValue(object, path, valueAt(source, ...path)), target);
 
 function withValue(object: JsonObject, [name = "", ...rest]: FieldPath, value: JsonValue | undefined): JsonObject {
   const { [name]: before, ...others } = object;

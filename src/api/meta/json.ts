@@ -90,3 +90,11 @@ export function isJsonObject(value: unknown): value is JsonObject {
 export function memberOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
   return map && Object.hasOwn(map, key) ? map[key] : undefined;
 }
+
+/** Follows member names. `undefined` where one is missing, or the path leads through anything but an object. */
+export function valueAt(value: unknown, ...names: readonly string[]): JsonValue | undefined {
+  return names.reduce(
+    (parent, name) => (isJsonObject(parent) ? memberOf(parent, name) : undefined),
+    value as JsonValue | undefined,
+  );
+}

@@ -4,7 +4,7 @@ import { isJsonObject } from "#api/meta/json.ts";
 import { isBundled } from "#net/tls/agones-certificates.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import { type Finding, warning } from "./finding.ts";
-import { valueAt } from "./helm-values.ts";
+import { settingAt } from "./helm-values.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 const EXPIRY_NOTICE_MS = 90 * 86_400_000;
@@ -25,7 +25,7 @@ export function* checkCertificates(
         );
         if (finding) yield finding;
       }
-  const provider = valueAt(values, "stadion.certificates.provider") ?? "helm";
+  const provider = settingAt(values, "stadion.certificates.provider") ?? "helm";
   const isAtRisk = isRendered && certificates.length > 0;
   if (isAtRisk && provider === "helm" && generatesKeys(values))
     yield warning(
@@ -34,17 +34,17 @@ export function* checkCertificates(
       "Without a Helm release, the helm provider generates new keys on every render, and matchmakers would lose access.",
       "Set it to job, and protect the Secrets before the first sync; see docs/reference/certificates.md.",
     );
-  else if (isAtRisk && provider !== "helm" && valueAt(values, "agones.allocator.disableSecretCreation") !== true)
+  else if (isAtRisk && provider !== "helm" && settingAt(values, "agones.allocator.disableSecretCreation") !== true)
     yield warning(
       "SecretsPruned",
       `Secret ${namespace}/allocator-tls`,
       "With this provider the rendered chart holds no keys, so a sync that prunes would delete the allocator's Secrets, and matchmakers would lose access.",
       "Protect the Secrets before the first sync; see docs/reference/certificates.md.",
     );
-  const clientCAs = valueAt(values, "agones.allocator.clientCAs");
+  const clientCAs = settingAt(values, "agones.allocator.clientCAs");
   const isIgnoredToday =
-    valueAt(release?.values ?? values, "agones.allocator.generateTLS") !== false &&
-    valueAt(values, "agones.allocator.disableSecretCreation") !== true;
+    settingAt(release?.values ?? values, "agones.allocator.generateTLS") !== false &&
+    settingAt(values, "agones.allocator.disableSecretCreation") !== true;
   if (isIgnoredToday && isJsonObject(clientCAs) && Object.keys(clientCAs).length > 0)
     yield warning(
       "ClientCAsApplied",
@@ -63,7 +63,7 @@ export function* checkCertificates(
 
 /** Whether the chart generates any key that matchmakers depend on. */
 function generatesKeys(values: Snapshot["values"]): boolean {
-  const allocator = (key: string) => valueAt(values, `agones.allocator.${key}`);
+  const allocator = (key: string) => settingAt(values, `agones.allocator.${key}`);
   const isSupplied = allocator("generateTLS") === false && Boolean(allocator("tlsCert"));
   return allocator("disableSecretCreation") !== true && (!isSupplied || allocator("generateClientTLS") !== false);
 }

@@ -7,7 +7,7 @@ import type { JsonValue } from "#api/meta/json.ts";
 import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { blocker, type Finding, nameOf, warning } from "./finding.ts";
-import { listAt, valueAt } from "./helm-values.ts";
+import { listAt, settingAt } from "./helm-values.ts";
 import { containerOf, gameNamespaces, type Snapshot, sidecarsMay, webhookSecrets } from "./snapshot.ts";
 
 /** The release's own list is in effect already, so only a planned one is checked. */
@@ -57,9 +57,9 @@ export function* checkPolicies({ policies, values, namespace, deployments, gaps 
         "Allow direct connections to the policies' allocationEndpoints.",
       );
   }
-  if (gaps.has("values") || valueAt(values, "stadion.allocator.clusterWideSecrets") === true) return;
+  if (gaps.has("values") || settingAt(values, "stadion.allocator.clusterWideSecrets") === true) return;
   const listed = gameNamespaces(values);
-  const readsOwn = valueAt(values, "stadion.allocator.releaseNamespaceSecrets") !== false;
+  const readsOwn = settingAt(values, "stadion.allocator.releaseNamespaceSecrets") !== false;
   const reserved = [...INSTALLATION_SECRETS, ...webhookSecrets(deployments)];
   for (const policy of remote) {
     const subject = nameOf("GameServerAllocationPolicy", policy);
@@ -161,13 +161,13 @@ export function* checkAutoscalers({ autoscalers }: Snapshot): Generator<Finding>
 function alwaysApplies({ spec }: FleetAutoscaler): boolean {
   const policy = spec?.policy as unknown as JsonValue;
   const entries = spec?.policy?.type === "Chain" ? listAt(policy, "chain") : [policy];
-  return entries.some((entry) => entry && valueAt(entry, "type") !== "Schedule");
+  return entries.some((entry) => entry && settingAt(entry, "type") !== "Schedule");
 }
 
 function timeZones(policy: JsonValue | undefined): string[] {
   if (!policy) return [];
-  const zone = valueAt(policy, "schedule.activePeriod.timezone");
-  const nested = [valueAt(policy, "schedule.policy"), ...listAt(policy, "chain")];
+  const zone = settingAt(policy, "schedule.activePeriod.timezone");
+  const nested = [settingAt(policy, "schedule.policy"), ...listAt(policy, "chain")];
   return [...(typeof zone === "string" ? [zone] : []), ...nested.flatMap(timeZones)];
 }
 

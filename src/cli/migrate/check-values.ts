@@ -3,7 +3,7 @@ import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import { parseQuantity, QuantityError } from "#api/meta/quantity.ts";
 import { checkChartValues } from "#operations/chart-values/check.ts";
 import { blocker, type CheckName, type Finding, warning } from "./finding.ts";
-import { valueAt } from "./helm-values.ts";
+import { settingAt } from "./helm-values.ts";
 import { containerOf, controllerVariable, type Snapshot } from "./snapshot.ts";
 
 /** For 1,000 and for 10,000 servers: the memory that docs/reference/sizing.md suggests, and a peak from the `launch-day` benchmark. */
@@ -80,14 +80,14 @@ export function* checkValues(snapshot: Snapshot): Generator<Finding> {
     );
   if (!values && gaps.has("values")) return;
   yield* chartFindings(values, "values");
-  if (deployments.get("controller")?.spec?.replicas === 1 && valueAt(values, "agones.controller.replicas") !== 1)
+  if (deployments.get("controller")?.spec?.replicas === 1 && settingAt(values, "agones.controller.replicas") !== 1)
     yield blocker(
       "SingleController",
       "agones.controller.replicas",
       "A single Agones controller takes no lease, so it would act at the same time as Stadion's controllers.",
       values ? "Set it to 1 until after the switch." : "Scale agones-controller to 0 just before the switch.",
     );
-  if (valueAt(values, "agones.crds.cleanupOnDelete") === true)
+  if (settingAt(values, "agones.crds.cleanupOnDelete") === true)
     yield warning(
       "CleanupOnDelete",
       "agones.crds.cleanupOnDelete",
@@ -114,7 +114,7 @@ export function* checkImages(snapshot: Snapshot): Generator<Finding> {
   yield* found;
   const path = "agones.image.registry";
   if (found.some(({ subject }) => subject === path)) return;
-  const registry = valueAt(values, path);
+  const registry = settingAt(values, path);
   const noImages = "Stadion publishes no images. Without a registry, the new Pods cannot pull theirs and do not start.";
   // The plain YAML has no values, so nothing could clear a blocker.
   if (!values)
@@ -160,13 +160,13 @@ export function* checkResources(snapshot: Snapshot): Generator<Finding> {
   const size = `${isLarge ? "10,000" : "1,000"} game servers`;
   for (const [component, sizes] of Object.entries(MEMORY)) {
     const section = `agones.${component === "processor" ? "allocator." : ""}${component}`;
-    if (valueAt(values, `${section}.install`) === false) continue;
+    if (settingAt(values, `${section}.install`) === false) continue;
     const limits = values
-      ? valueAt(values, `${section}.resources.limits`)
+      ? settingAt(values, `${section}.resources.limits`)
       : (containerOf(snapshot.deployments, component)?.resources?.limits as JsonObject | undefined);
     const subject = (resource: string): string =>
       values ? `${section}.resources.limits.${resource}` : `Deployment ${namespace}/agones-${component}`;
-    const [memory, cpu] = [valueAt(limits, "memory"), valueAt(limits, "cpu")];
+    const [memory, cpu] = [settingAt(limits, "memory"), settingAt(limits, "cpu")];
     const [suggested, peak] = sizes[isLarge ? 1 : 0] ?? [];
     const raise = `Raise the limit to at least ${suggested}.`;
     if (isBelow(memory, peak))
@@ -205,7 +205,7 @@ function* checkSidecar(snapshot: Snapshot): Generator<Finding> {
   yield* found;
   for (const [resource, recommended] of Object.entries(SIDECAR)) {
     const path = `agones.image.sdk.${resource}Limit`;
-    const limit = valueAt(values, path);
+    const limit = settingAt(values, path);
     if (!isBelow(limit, recommended) || found.some(({ subject }) => subject === path)) continue;
     const effect =
       resource === "cpu"

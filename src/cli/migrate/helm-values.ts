@@ -2,7 +2,7 @@
 import { gunzipSync } from "node:zlib";
 import type { Secret } from "#api/core/resources.ts";
 import { InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
-import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
 import { contentOf } from "#operations/manifests.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
@@ -22,19 +22,16 @@ const MAX_RELEASE_BYTES = 64 * 1024 * 1024;
 const AS_HELM = { version: "1.1", maxValues: MAX_OBJECT_VALUES, allowRepeatedKeys: true, isSecret: true } as const;
 
 /** The value at a dotted path, or `undefined` if it is absent or null. */
-export function valueAt(values: JsonValue | undefined, path: string): JsonValue | undefined {
-  let value = values;
-  for (const key of path.split(".")) value = isJsonObject(value) ? value[key] : undefined;
-  return value ?? undefined;
-}
+export const settingAt = (values: unknown, path: string): JsonValue | undefined =>
+  valueAt(values, ...path.split(".")) ?? undefined;
 
 export function textAt(value: unknown, path: string): string | undefined {
-  const text = valueAt(value as JsonValue, path);
+  const text = settingAt(value, path);
   return typeof text === "string" ? text : undefined;
 }
 
 export function listAt(value: unknown, path: string): readonly JsonValue[] {
-  const list = valueAt(value as JsonValue, path);
+  const list = settingAt(value, path);
   return Array.isArray(list) ? list : [];
 }
 
@@ -47,7 +44,7 @@ export function decodeRelease({ metadata: { labels }, data }: Secret): Release {
   } catch {
     release = undefined;
   }
-  const values = valueAt(release, "config");
+  const values = settingAt(release, "config");
   return {
     name: textAt(labels, "name") ?? "",
     revision: Number(textAt(labels, "version")),

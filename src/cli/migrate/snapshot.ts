@@ -19,7 +19,7 @@ import type { Client, ListOptions, Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import { StadionError } from "#operations/errors.ts";
 import { explainError, isInternalError } from "#runtime/explain-error.ts";
-import { decodeRelease, listAt, type Release, textAt, valueAt } from "./helm-values.ts";
+import { decodeRelease, listAt, type Release, settingAt, textAt } from "./helm-values.ts";
 
 interface Deployment extends KubeObject {
   readonly spec?: { readonly replicas?: number };
@@ -221,7 +221,7 @@ async function owningApplications(reads: Reads, namespace: string): Promise<Kube
 
 /** The value `gameservers.namespaces`, whose default is the same in both charts. */
 export function gameNamespaces(values: JsonObject | undefined): string[] {
-  const listed = valueAt(values, "gameservers.namespaces") ?? ["default"];
+  const listed = settingAt(values, "gameservers.namespaces") ?? ["default"];
   return Array.isArray(listed) ? listed.filter((name) => typeof name === "string") : [];
 }
 

@@ -1,5 +1,5 @@
 /** Typed accessors and copy-on-write helpers for objects of any kind. */
-import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import { type MutableObject, setMember } from "../schema/members.ts";
 
@@ -49,8 +49,7 @@ export function objectsAt(object: JsonObject, name: string): readonly JsonObject
 
 /** The text at a path of members, `""` when there is none; for field selectors. */
 export function textAt(object: JsonObject, ...path: readonly string[]): string {
-  let value: JsonValue | undefined = object;
-  for (const name of path) value = isJsonObject(value) ? value[name] : undefined;
+  const value = valueAt(object, ...path);
   return value === undefined || value === null ? "" : asText(value);
 }
 

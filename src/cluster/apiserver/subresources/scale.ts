@@ -1,17 +1,10 @@
 /** The scale subresource: an `autoscaling/v1` Scale over the paths that a definition names. */
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
 import { badRequest } from "#api/meta/status.ts";
 import type { ScalePaths } from "../resource-definition.ts";
 import { asText, metaOf, objectAt } from "../resources/object-fields.ts";
 
 const stepsOf = (path: string): readonly string[] => path.replace(/^\./, "").split(".");
-
-function valueAt(object: JsonObject, path: string): JsonValue | undefined {
-  return stepsOf(path).reduce<JsonValue | undefined>(
-    (value, step) => (isJsonObject(value) && Object.hasOwn(value, step) ? value[step] : undefined),
-    object,
-  );
-}
 
 function withValueAt(object: JsonObject, [step, ...rest]: readonly string[], value: JsonValue): JsonObject {
   return {
@@ -21,7 +14,7 @@ function withValueAt(object: JsonObject, [step, ...rest]: readonly string[], val
 }
 
 const countAt = (object: JsonObject, path: string): number => {
-  const value = valueAt(object, path);
+  const value = valueAt(object, ...stepsOf(path));
   return typeof value === "number" ? value : 0;
 };
 
@@ -29,7 +22,7 @@ const countAt = (object: JsonObject, path: string): number => {
 export function scaleOf(object: JsonObject, paths: ScalePaths): JsonObject {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = metaOf(object);
   const replicas = countAt(object, paths.specReplicasPath);
-  const selector = paths.labelSelectorPath && valueAt(object, paths.labelSelectorPath);
+  const selector = paths.labelSelectorPath && valueAt(object, ...stepsOf(paths.labelSelectorPath));
   return {
     kind: "Scale",
     apiVersion: "autoscaling/v1",

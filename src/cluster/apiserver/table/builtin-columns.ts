@@ -1,7 +1,7 @@
 /** The table columns of the built-in kinds, as kubectl's server-side printing shows them. */
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import type { TableColumn } from "../resource-definition.ts";
 import { eventColumns } from "./event-columns.ts";
@@ -9,7 +9,7 @@ import { ageOf } from "./human-duration.ts";
 import { clusterAddress, endpointAddresses, externalAddresses, selectorText, servicePorts } from "./network-columns.ts";
 import { nodeAddress, nodeRoles, nodeStatus } from "./node-columns.ts";
 import { type PodSummary, summarizePod } from "./pod-columns.ts";
-import { metadataOf, nameColumn, textOf, valueAt } from "./table.ts";
+import { metadataOf, nameColumn, textOf } from "./table.ts";
 
 /** The columns of a built-in resource; NAME and AGE for one without columns of its own. */
 export function builtinColumns(group: string, plural: string): readonly TableColumn[] {

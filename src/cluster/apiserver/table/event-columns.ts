@@ -1,8 +1,8 @@
 /** Columns of events, in both API groups: they store the same thing under different names. */
-import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, valueAt } from "#api/meta/json.ts";
 import type { TableColumn } from "../resource-definition.ts";
 import { ageOf } from "./human-duration.ts";
-import { nameColumn, textOf, valueAt } from "./table.ts";
+import { nameColumn, textOf } from "./table.ts";
 
 /** `subject` is the field that refers to the event's object. */
 export function eventColumns(subject: "involvedObject" | "regarding"): readonly TableColumn[] {

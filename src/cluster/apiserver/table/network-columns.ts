@@ -1,6 +1,6 @@
 /** Table cells for Services and Endpoints. */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { textOf, valueAt } from "./table.ts";
+import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
+import { textOf } from "./table.ts";
 
 const objectsOf = (value: JsonValue | undefined): readonly JsonObject[] =>
   Array.isArray(value) ? (value as JsonArray).filter(isJsonObject) : [];

@@ -1,5 +1,5 @@
 /** Tables (meta.k8s.io/v1), as kubectl asks for them. */
-import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { ResourceDefinition, TableColumn } from "../resource-definition.ts";
 
 /** What a row carries besides its cells: the object's metadata, the whole object, or nothing. */
@@ -61,11 +61,3 @@ export const metadataOf = (object: JsonObject): JsonObject => (isJsonObject(obje
 
 /** A string, or the empty one for anything else. */
 export const textOf = (value: JsonValue | undefined): string => (typeof value === "string" ? value : "");
-
-/** Follows member names; `undefined` where one is missing. */
-export function valueAt(value: JsonValue | undefined, ...names: readonly string[]): JsonValue | undefined {
-  return names.reduce<JsonValue | undefined>(
-    (current, name) => (isJsonObject(current) ? memberOf(current, name) : undefined),
-    value,
-  );
-}
