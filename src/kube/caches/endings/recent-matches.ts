@@ -2,7 +2,7 @@ import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { bucketOf, isRecent } from "#rules/allocation/recent-requests.ts";
-import { hasEnded } from "#rules/endings/classify.ts";
+import { isInMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 interface Counts {
@@ -15,8 +15,6 @@ function groupsOf({ metadata: { namespace, labels } }: GameServer): readonly [fl
   const fleet = `${namespace}/${labels?.[FLEET_LABEL] ?? ""}`;
   return [fleet, `${fleet}/${labels?.[GAMESERVERSET_LABEL] ?? ""}`];
 }
-
-const isInMatch = (server: GameServer): boolean => server.status?.state === "Allocated" && !hasEnded(server);
 
 /**
  * Counts the recent matches of each fleet and set. The counts go into the records of failed matches, because records are
