@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "./clock.ts";
 import { FakeClock } from "./testing/fake-clock.ts";
 
@@ -71,4 +71,19 @@ test("the system clock resolves sleep after time has passed, and runs after call
   systemClock.after(1, fired.resolve);
   await fired.promise;
   clearInterval(alive);
+});
+
+test("the system clock waits longer than one Node.js timer can, and stays cancellable", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const year = 365 * 24 * 3_600_000;
+  const [kept, cancelled] = [vi.fn(), vi.fn()];
+  systemClock.after(year, kept);
+  const cancel = systemClock.after(year, cancelled);
+  vi.advanceTimersByTime(year - 1);
+  expect(kept).not.toHaveBeenCalled();
+  cancel();
+  vi.advanceTimersByTime(1);
+  expect(kept).toHaveBeenCalledOnce();
+  expect(cancelled).not.toHaveBeenCalled();
 });

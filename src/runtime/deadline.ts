@@ -1,10 +1,7 @@
-import type { Clock } from "./clock.ts";
+import { type Clock, MAX_TIMER_MS } from "./clock.ts";
 
 /** Clients of Agones match this message. */
 export const TIMED_OUT = new Error("context deadline exceeded");
-
-/** Callers send years to mean "no deadline", which a timer cannot hold. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** A point in monotonic time. It is made once from a timeout, and becomes a timeout again only in an outgoing call. */
 export class Deadline {
@@ -47,6 +44,7 @@ export class Deadline {
   /** The returned function cancels the call. */
   onExpiry(callback: () => void): () => void {
     const { remainingMs } = this;
+    // Callers send years to mean "no deadline".
     return remainingMs <= MAX_TIMER_MS ? this.#clock.after(Math.ceil(remainingMs), callback) : () => {};
   }
 

@@ -1,15 +1,14 @@
 import { createHistogram } from "node:perf_hooks";
 import { collectDefaultMetrics, Gauge, type Registry } from "prom-client";
-
-/** The library's own event loop monitor cannot be turned off, and it reports its interval as delay. */
-const NEVER_MS = 2 ** 31 - 1;
+import { MAX_TIMER_MS } from "./clock.ts";
 
 /**
  * Registers the usual `process_*` and `nodejs_*` metrics. The returned function takes samples of the event loop delay in seconds,
  * and a scrape reports the statistics of those since the previous scrape.
  */
 export function processMetrics(registry: Registry): (seconds: number) => void {
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS });
+  // The library's own event loop monitor cannot be turned off, and it reports its interval as delay.
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS });
   const microseconds = createHistogram();
   const statistics = {
     min: () => microseconds.min,

@@ -13,8 +13,6 @@ export interface HealthRules {
   readonly startupMs: number;
 }
 
-const timerMs = (seconds: number): number => Math.min(seconds * 1000, 2 ** 31 - 1);
-
 export function healthRulesOf(spec: GameServerSpec): HealthRules {
   const game = podSpecOf(spec).containers.find(({ name }) => name === spec.container);
   const { livenessProbe: liveness, startupProbe: startup } = game ?? {};
@@ -26,7 +24,7 @@ export function healthRulesOf(spec: GameServerSpec): HealthRules {
     needsPings: !liveness || liveness.httpGet?.path === "/gshealthz",
     hasOtherContainers: portContainers(podSpecOf(spec)).length > 1,
     // The kubelet's first probe can come up to one period late.
-    delayMs: timerMs(initialDelaySeconds + periodSeconds),
-    startupMs: timerMs(Math.max(initialDelaySeconds, allowance) + periodSeconds),
+    delayMs: (initialDelaySeconds + periodSeconds) * 1000,
+    startupMs: (Math.max(initialDelaySeconds, allowance) + periodSeconds) * 1000,
   };
 }

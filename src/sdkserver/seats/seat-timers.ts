@@ -19,9 +19,6 @@ export interface SeatTimersOptions {
   readonly onKept: () => void;
 }
 
-/** Node.js timers fire immediately if the delay exceeds 31 bits. */
-const MAX_MS = 2 ** 31 - 1;
-
 /** Causes a write, which carries out a postponed call. */
 const NO_CHANGE: ListChange = { type: "list", key: "", ...NO_VALUES };
 
@@ -60,7 +57,7 @@ export class SeatTimers {
         onExpiry(id);
         submit({ type: "list", key: list, ...NO_VALUES, expire: [id] });
       };
-      const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), expire);
+      const start = () => clock.after(seconds * 1000, expire);
       this.#timers.getOrInsertComputed(id, () => before.get(id) ?? start());
     }
     for (const [id, cancel] of before) if (!this.#timers.has(id)) cancel();

@@ -46,8 +46,6 @@ export interface PodDecision {
 
 /** A sidecar's grace period if the other containers used up the pod's. */
 const MIN_SIDECAR_GRACE_MS = 2_000;
-/** A longer timer would fire at once. */
-export const MAX_TIMER_MS = 2 ** 31 - 1;
 const CLOCK_TICK_MS = 20;
 
 export function decidePod(snapshot: PodSnapshot): PodDecision {
@@ -240,6 +238,6 @@ class Plan {
   }
 
   #wake(at: number): void {
-    this.#wakeAt = Math.min(this.#wakeAt ?? at, at, this.#snapshot.now + MAX_TIMER_MS);
+    this.#wakeAt = Math.min(this.#wakeAt ?? at, at);
   }
 }

@@ -2,7 +2,7 @@
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import { type Container, type ContainerPort, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
 import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
-import type { Clock } from "#runtime/clock.ts";
+import { type Clock, MAX_TIMER_MS } from "#runtime/clock.ts";
 import type {
   ContainerEnd,
   ContainerRuntime,
@@ -11,7 +11,7 @@ import type {
   StartResult,
 } from "../container-runtime.ts";
 import { initialViews, type RecoveredPod } from "../state/recover-pod.ts";
-import { containersOf, isLive, MAX_TIMER_MS } from "./decide-pod.ts";
+import { containersOf, isLive } from "./decide-pod.ts";
 import { type ContainerState, type ContainerView, createBackoff, NOT_STARTED, nextBackoff } from "./decide-restart.ts";
 import type { PodEvents } from "./pod-events.ts";
 import type { PodAddresses } from "./pod-status.ts";

@@ -1,10 +1,9 @@
 /** Runs one worker per pod on this node, in sync with the API. */
 import { DEFAULT_GRACE_SECONDS, type Pod } from "#api/core/pod.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import type { Clock } from "#runtime/clock.ts";
+import { type Clock } from "#runtime/clock.ts";
 import type { HostProcess } from "../process/process-host.ts";
 import type { PodStore } from "../state/state-folder.ts";
-import { MAX_TIMER_MS } from "./decide-pod.ts";
 import { killTimeOf } from "./decide-restart.ts";
 import type { PodWorker } from "./pod-worker.ts";
 
@@ -87,7 +86,7 @@ export class PodWorkers {
     this.#leftovers.set(leftover, clock.now() + graceMs);
     if (graceMs > 0) leftover.stop({ graceMs });
     else leftover.kill();
-    const cancel = clock.after(Math.min(graceMs, MAX_TIMER_MS), () => leftover.kill());
+    const cancel = clock.after(graceMs, () => leftover.kill());
     await leftover.ended;
     cancel();
     this.#leftovers.delete(leftover);
