@@ -134,6 +134,13 @@ export function stdoutPathOf(pid: number): string | undefined {
   }
 }
 
+export const allPids = async (): Promise<number[]> => (await readdir("/proc")).map(Number).filter(Number.isInteger);
+
+/** The `NAME=value` entries. Undefined for another user's process, and for one that has exited. */
+export async function environmentOf(pid: number): Promise<readonly string[] | undefined> {
+  return (await readFile(`/proc/${pid}/environ`, "utf8").catch(unread))?.split("\0").filter(Boolean);
+}
+
 /** Each read takes a turn of the event loop, which is long on a busy host. */
 const CONCURRENT_READS = 16;
 
@@ -149,13 +156,13 @@ export async function variableOfAll(
 ): Promise<readonly { pid: number; value: string }[]> {
   const marker = `${variable}=`;
   const read = async (pid: number) => {
-    const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(unread);
-    const item = environment?.split("\0").find((each) => each.startsWith(marker));
+    const environment = await environmentOf(pid);
+    const item = environment?.find((each) => each.startsWith(marker));
     // A process has no environment for a moment while it starts a program. A kernel thread never has one, and has no session.
-    if (environment === "" && readStat(pid)?.session !== 0) return [];
+    if (environment?.length === 0 && readStat(pid)?.session !== 0) return [];
     return [{ pid, value: item?.slice(marker.length) ?? "" }];
   };
-  const pids = (await readdir("/proc")).map(Number).filter((pid) => pid > 0 && pid !== process.pid && !skips(pid));
+  const pids = (await allPids()).filter((pid) => pid !== process.pid && !skips(pid));
   const found: { pid: number; value: string }[] = [];
   while (pids.length > 0) found.push(...(await Promise.all(pids.splice(0, CONCURRENT_READS).map(read))).flat());
   return found;

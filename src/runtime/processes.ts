@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
+import { readStat } from "./proc-files.ts";
 
 const TASKKILL_NOT_FOUND = 128;
 
@@ -18,7 +18,7 @@ export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
 export function isRunning(pid: number): boolean {
   if (!sendSignal(pid, 0)) return false;
   try {
-    return !/\) [ZX] [^)]*$/.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
+    return !readStat(pid)?.hasExited;
   } catch {
     return true;
   }

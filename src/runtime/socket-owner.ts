@@ -1,10 +1,12 @@
 /** Finds out from /proc whether a socket belongs to the game. */
-import { readdir, readFile, readlink } from "node:fs/promises";
+
+import { readdir, readlink } from "node:fs/promises";
+import { allPids, environmentOf, readStat } from "./proc-files.ts";
 
 /** The game and everything that it started. */
 export interface ProcessFamily {
   readonly pid: number;
-  /** The start of a `NAME=value` entry of the game's environment. It identifies descendants whose parent has exited. */
+  /** The start of a `NAME=value` entry of the game's environment, which ends in a zero byte. It identifies descendants whose parent has exited. */
   readonly variable: string;
   /** A process whose children all belong to the game. As a container's first process, the wrapper adopts the game's orphans. */
   readonly adopter?: number;
@@ -42,17 +44,14 @@ export async function holdsAny(pid: number, inodes: readonly string[]): Promise<
 }
 
 export async function membersOf({ pid: game, variable, adopter }: PartialFamily): Promise<ReadonlySet<number>> {
-  const read = (pid: number, file: string): Promise<string> =>
-    readFile(`/proc/${pid}/${file}`, "latin1").catch(() => "");
+  const isMarker = (entry: string): boolean => `${entry}\0`.startsWith(variable);
   const members = new Set(game ? [game] : []);
   const children = new Map<number, number[]>();
-  for (const pid of (await readdir("/proc")).map(Number).filter(Number.isInteger)) {
-    const stat = await read(pid, "stat");
-    // The state and the parent follow the program's name, which may contain spaces and parentheses.
-    const [state, parent] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    if (!parent || state === "Z") continue;
-    children.set(Number(parent), [...(children.get(Number(parent)) ?? []), pid]);
-    if (Number(parent) === adopter || (await read(pid, "environ")).includes(variable)) members.add(pid);
+  for (const pid of await allPids()) {
+    const stat = readStat(pid);
+    if (!stat || stat.hasExited) continue;
+    children.set(stat.parent, [...(children.get(stat.parent) ?? []), pid]);
+    if (stat.parent === adopter || (await environmentOf(pid))?.some(isMarker)) members.add(pid);
   }
   // Iteration also visits the members that it adds.
   for (const pid of members) for (const child of children.get(pid) ?? []) members.add(child);
