@@ -1,7 +1,8 @@
-/** Lists listening ports from the kernel's socket tables, without connecting to any. */
+/** Lists listening ports and connections from the kernel's socket tables, without connecting to any. */
 import { readFile } from "node:fs/promises";
 
 export const SOCKET_TABLES: readonly string[] = ["tcp", "udp", "tcp6", "udp6"];
+const TCP_ESTABLISHED = "01";
 const TCP_LISTEN = "0A";
 /** 127.0.0.0/8, also mapped to IPv6, and ::1, in little-endian words. */
 const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
@@ -21,11 +22,13 @@ export interface ListeningSocket {
   readonly isLoopback: boolean;
 }
 
+const readTable = (table: string): Promise<string> => readFile(`/proc/net/${table}`, "latin1").catch(() => "");
+
 /** `undefined` on a system without /proc/net. */
 export async function listeningSockets(): Promise<readonly ListeningSocket[] | undefined> {
   const sockets: ListeningSocket[] = [];
   for (const table of SOCKET_TABLES) {
-    const text = await readFile(`/proc/net/${table}`, "latin1").catch(() => "");
+    const text = await readTable(table);
     if (!text && !table.endsWith("6")) return undefined;
     sockets.push(...socketsIn(table, text));
   }
@@ -47,4 +50,18 @@ export function socketsIn(table: string, text: string): ListeningSocket[] {
 export function onlyOnLoopback(sockets: readonly ListeningSocket[]): string[] {
   const reachable = new Set(sockets.flatMap(({ port, isLoopback }) => (isLoopback ? [] : port)));
   return [...new Set(sockets.map(({ port }) => port))].filter((port) => !reachable.has(port));
+}
+
+/** `local` and `remote` are in the table's hexadecimal form, such as `0100007F:1B58`. */
+export type TcpConnection = Readonly<{ local: string; remote: string; isOpen: boolean }>;
+
+export const portAt = (end: string): number => Number.parseInt(end.slice(-4), 16);
+
+/** A closed connection stays listed for a minute, on the side that closed it. `undefined` on a system without /proc/net. */
+export async function tcpConnections(table: "tcp" | "tcp6"): Promise<readonly TcpConnection[] | undefined> {
+  const text = await readTable(table);
+  if (!text) return undefined;
+  return [...text.matchAll(/^ *\d+: (\S+) (\S+) (\w+)/gm)].flatMap(([, local = "", remote = "", state]) =>
+    state === TCP_LISTEN ? [] : { local, remote, isOpen: state === TCP_ESTABLISHED },
+  );
 }

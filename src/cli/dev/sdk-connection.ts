@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { portAt, tcpConnections } from "#runtime/listening-ports.ts";
 
 /** Connections to a local TCP port, including those closed within the last minute. */
 export interface Connections {
@@ -8,25 +8,11 @@ export interface Connections {
   readonly clients: ReadonlySet<string>;
 }
 
-/** TCP states as /proc/net writes them. */
-const ESTABLISHED = "01";
-const LISTEN = "0A";
-
 /** Reports no connections on systems without /proc/net. */
 export async function connectionsTo(port: number): Promise<Connections> {
-  const server = `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
-  let isOpen = false;
-  const clients = new Set<string>();
-  for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
-    const text = await readFile(table, "utf8").catch(() => "");
-    for (const line of text.split("\n")) {
-      const [, local = "", remote = "", state = ""] = line.trim().split(/\s+/);
-      if (state === LISTEN) continue;
-      // A closed connection stays listed on the side that closed it.
-      if (local.endsWith(server)) clients.add(remote);
-      else if (remote.endsWith(server)) clients.add(local);
-      isOpen ||= local.endsWith(server) && state === ESTABLISHED;
-    }
-  }
-  return { isOpen, clients };
+  const all = [await tcpConnections("tcp"), await tcpConnections("tcp6")].flatMap((table) => table ?? []);
+  const served = all.filter(({ local }) => portAt(local) === port);
+  const made = all.filter(({ remote }) => portAt(remote) === port);
+  const clients = new Set([...served.map(({ remote }) => remote), ...made.map(({ local }) => local)]);
+  return { isOpen: served.some(({ isOpen }) => isOpen), clients };
 }

@@ -1,8 +1,9 @@
 /** Finds the games that hold a gRPC stream to the node agent. It reads the agent's journal. */
-import { readFile } from "node:fs/promises";
+
 import { join } from "node:path";
 import { SIDECAR_NAME } from "#api/agones/constants.ts";
 import { readHandlerStates } from "#cluster/node/state/state-folder.ts";
+import { portAt, tcpConnections } from "#runtime/listening-ports.ts";
 import { streamsIn } from "#sdkserver/game-streams.ts";
 
 export interface ServedGame {
@@ -13,8 +14,6 @@ export interface ServedGame {
 
 /** By the key of the GameServer. */
 export type ServedGames = ReadonlyMap<string, ServedGame>;
-
-const ESTABLISHED = "01";
 
 export async function servedGames(dataDir: string): Promise<ServedGames> {
   const states = await readHandlerStates(join(dataDir, "node"), SIDECAR_NAME);
@@ -29,10 +28,6 @@ export async function servedGames(dataDir: string): Promise<ServedGames> {
 
 /** The ports at either end of the TCP connections to 127.0.0.1. Undefined on a system without /proc/net. */
 async function connectedPorts(): Promise<ReadonlySet<number> | undefined> {
-  const table = await readFile("/proc/net/tcp", "latin1").catch(() => "");
-  if (!table) return undefined;
-  const ports = new Set<number>();
-  for (const [, local = "", remote = "", state] of table.matchAll(/^ *\d+: 0100007F:(\w+) \w+:(\w+) (\w+)/gm))
-    if (state === ESTABLISHED) ports.add(Number.parseInt(local, 16)).add(Number.parseInt(remote, 16));
-  return ports;
+  const found = (await tcpConnections("tcp"))?.filter(({ local, isOpen }) => isOpen && local.startsWith("0100007F:"));
+  return found && new Set(found.flatMap(({ local, remote }) => [portAt(local), portAt(remote)]));
 }
