@@ -28,7 +28,7 @@ import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
-import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest, type Status, type StatusCause, StatusError, statusError } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
@@ -193,7 +193,7 @@ function readAllocation({ body }: ApiRequest, namespace: string, clock: Clock): 
     throw badRequest(
       `the body must be a ${KIND} of ${GROUP}/${VERSION}, found ${String(kind)} of ${String(apiVersion)}`,
     );
-  const metadata = isJsonObject(body.metadata) ? body.metadata : {};
+  const metadata = asObject(body.metadata);
   const error =
     body.spec == null ? undefined : typeError(GameServerAllocationSpec as unknown as JsonObject, body.spec, "spec");
   if (error !== undefined) throw badRequest(`error decoding body: ${error}`);

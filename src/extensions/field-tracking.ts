@@ -5,11 +5,11 @@
 import { GROUP, VERSION } from "#api/agones/constants.ts";
 import type { FieldPath } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse } from "#api/meta/admission.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { asObject, type JsonObject, type JsonValue, objectsOf, valueAt } from "#api/meta/json.ts";
 
 /** Clears the records of a new object that a Fleet, GameServerSet or GameServer controls. Those of an apply are still needed. */
 export function clearingPatch({ operation, object }: AdmissionRequest): NonNullable<AdmissionResponse["patch"]> {
-  const metadata = isJsonObject(object?.metadata) ? object.metadata : {};
+  const metadata = asObject(object?.metadata);
   const records = objectsOf(metadata.managedFields);
   const isOwn = objectsOf(metadata.ownerReferences).some(
     ({ controller, apiVersion }) => controller && apiVersion === `${GROUP}/${VERSION}`,
@@ -18,9 +18,6 @@ export function clearingPatch({ operation, object }: AdmissionRequest): NonNulla
     operation === "CREATE" && isOwn && records.length > 0 && records.every((each) => each.operation === "Update");
   return clears ? [{ op: "remove", path: "/metadata/managedFields" }] : [];
 }
-
-const objectsOf = (list: JsonValue | undefined): readonly JsonObject[] =>
-  Array.isArray(list) ? list.filter(isJsonObject) : [];
 
 /** Game Pods have a webhook of their own, so that its failure does not stop them. */
 export const podFieldTracking: AdmissionPlugin = {
@@ -52,13 +49,13 @@ export function withOwnersOf(old: JsonObject, paths: readonly FieldPath[], objec
 
 /** By owner. */
 function recordsOf({ metadata }: JsonObject): ReadonlyMap<string, JsonObject> {
-  const records = objectsOf(isJsonObject(metadata) ? metadata.managedFields : undefined);
+  const records = objectsOf(valueAt(metadata, "managedFields"));
   return new Map(records.map((each) => [JSON.stringify([each.manager, each.operation, each.subresource]), each]));
 }
 
 /** In the FieldsV1 format, a field is owned if it is empty or has the member `.`. */
 const ownedFields = (tree: JsonValue | undefined): FieldPath[] =>
-  Object.entries(isJsonObject(tree) ? tree : {}).flatMap(([name, child]) => {
+  Object.entries(asObject(tree)).flatMap(([name, child]) => {
     if (name === ".") return [[]];
     const below = ownedFields(child);
     return below.length === 0 ? [[name]] : below.map((path) => [name, ...path]);

@@ -6,7 +6,7 @@
 import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
-import { isJsonObject, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
 import { withOwnersOf } from "./field-tracking.ts";
 import { ERASES_STATE } from "./replaced-servers.ts";
 
@@ -105,8 +105,6 @@ function withoutNullStatus(object: JsonObject): JsonObject {
 }
 
 const isInStatus = ([part]: FieldPath): boolean => part === "status";
-
-const asObject = (value: JsonValue | undefined): JsonObject => (isJsonObject(value) ? value : {});
 
 const hasAny = (object: JsonObject, paths: readonly FieldPath[]): boolean =>
   paths.some((path) => valueAt(object, ...path) !== undefined);

@@ -1,5 +1,5 @@
 import type { DiscoveredResource } from "#api/meta/admission.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, objectsOf, valueAt } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
 import type { Transport } from "#kube/transport/transport.ts";
@@ -113,7 +113,7 @@ const isListable = ({ verbs }: AnyResource): boolean => verbs.includes("list");
 
 async function discover(transport: Transport): Promise<readonly AnyResource[]> {
   const found = await transport.exchange({ method: "GET", path: "/apis" });
-  const groups = objects(found, "groups").map(({ preferredVersion }) =>
+  const groups = objectsOf(valueAt(found, "groups")).map(({ preferredVersion }) =>
     isJsonObject(preferredVersion) ? String(preferredVersion.groupVersion) : "",
   );
   const lists = await Promise.all([
@@ -136,7 +136,7 @@ async function resourcesAt(transport: Transport, group: string, version: string)
 }
 
 function resourcesOf(list: JsonValue, group: string, version: string): readonly AnyResource[] {
-  const all = objects(list, "resources") as unknown as readonly DiscoveredResource[];
+  const all = objectsOf(valueAt(list, "resources")) as unknown as readonly DiscoveredResource[];
   return all
     .filter(({ name }) => !name.includes("/"))
     .map(({ name, singularName, kind, namespaced, verbs, shortNames = [] }) => ({
@@ -153,9 +153,4 @@ function resourcesOf(list: JsonValue, group: string, version: string): readonly 
       ],
       subresources: all.flatMap((each) => (each.name.startsWith(`${name}/`) ? [each.name.slice(name.length + 1)] : [])),
     }));
-}
-
-function objects(value: JsonValue, member: string): readonly JsonObject[] {
-  const items = isJsonObject(value) ? value[member] : [];
-  return Array.isArray(items) ? items.filter(isJsonObject) : [];
 }

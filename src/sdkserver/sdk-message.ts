@@ -1,7 +1,9 @@
 /** Converts a GameServer to its SDK protocol message. */
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { mapValues } from "#api/meta/json.ts";
 import type { GameServerSchema } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { annotationsForGame } from "#rules/match/game-view.ts";
@@ -52,10 +54,6 @@ const countsAndLists = (status: GameServer["status"]) => ({
   counters: mapValues(status?.counters, ({ count, capacity }) => ({ count, capacity })),
   lists: mapValues(status?.lists, ({ capacity, values }) => ({ capacity, values: [...(values ?? [])] })),
 });
-
-function mapValues<T, U>(map: Readonly<Record<string, T>> | null | undefined, change: (value: T) => U) {
-  return Object.fromEntries(Object.entries(map ?? {}).map(([key, value]) => [key, change(value)]));
-}
 
 function seconds(timestamp: string | null | undefined): bigint | undefined {
   const ms = Date.parse(timestamp ?? "");

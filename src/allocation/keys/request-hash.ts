@@ -2,10 +2,9 @@
 import { hash } from "node:crypto";
 import type { AllocationKeySpec } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { stringifyJson } from "#api/meta/json.ts";
+import { mapValues, stringifyJson } from "#api/meta/json.ts";
 import { order } from "#api/meta/object-order.ts";
 import { searchOf } from "#rules/allocation/named-match.ts";
-import { mapValues } from "../protocol/fields.ts";
 
 const digest = (text: string): string => hash("sha256", text).slice(0, 40);
 

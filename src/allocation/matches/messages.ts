@@ -1,7 +1,9 @@
 /** Builds the `Match` messages of responses. */
+
 import { create } from "@bufbuild/protobuf";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { mapValues } from "#api/meta/json.ts";
 import { order } from "#api/meta/object-order.ts";
 import {
   type ListMatchesResponse,
@@ -25,7 +27,6 @@ import {
 } from "#rules/match/decide-match.ts";
 import { isDelivered, nonceOf } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { mapValues } from "../protocol/fields.ts";
 
 /** Limits the text in one page. gRPC clients accept 4 MiB by default, and a character takes up to three bytes. */
 const MAX_PAGE_CHARACTERS = 1_000_000;

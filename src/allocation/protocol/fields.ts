@@ -16,10 +16,3 @@ export function withoutEmpty<const T extends object>(fields: T): Partial<T> {
   }
   return kept;
 }
-
-export function mapValues<T, U>(
-  map: Readonly<Record<string, T>> | undefined,
-  convert: (value: T) => U,
-): Record<string, U> {
-  return Object.fromEntries(Object.entries(map ?? {}).map(([key, value]) => [key, convert(value)]));
-}

@@ -3,7 +3,7 @@
 import type { DescEnum, DescField, DescMessage } from "@bufbuild/protobuf";
 import { isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { child, index, key } from "#api/meta/field.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { shown } from "#api/meta/quote.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import { nearestName } from "#runtime/nearest-word.ts";
@@ -89,7 +89,7 @@ const isManifest = ({ spec, kind }: JsonObject): boolean => isJsonObject(spec) |
 
 /** These manifest spellings are translated only if they have the right type, so the decoder never sees a wrong one. */
 function notObjects(body: JsonObject): Mistake[] {
-  const spec = isJsonObject(body.spec) ? body.spec : {};
+  const spec = asObject(body.spec);
   const scalars = ["required", "preferred"].filter((name) => typeof (body[name] ?? spec[name] ?? null) !== "object");
   return [...scalars, ...(body.spec == null || isJsonObject(body.spec) ? [] : ["spec"])].map((name) => ({
     type: "UnknownValue",

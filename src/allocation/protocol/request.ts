@@ -1,4 +1,5 @@
 /** Converts between `AllocationRequest` messages and GameServerAllocation objects. */
+
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import {
@@ -8,6 +9,7 @@ import {
   GROUP,
   VERSION,
 } from "#api/allocation/gameserverallocation.ts";
+import { mapValues } from "#api/meta/json.ts";
 import type { LabelSelector } from "#api/meta/label-selector.ts";
 import {
   type AllocationRequest,
@@ -23,7 +25,7 @@ import {
   GameServerSelector_GameServerState as State,
 } from "#proto/gen/allocation/allocation_pb.ts";
 import { hasParameters } from "#rules/allocation/parameters.ts";
-import { fieldsOf, mapValues, withoutEmpty } from "./fields.ts";
+import { fieldsOf, withoutEmpty } from "./fields.ts";
 
 /**
  * No server has this label. An allocator that ignores `excludeServers` therefore finds no running match, and so avoids a lost one.

@@ -1,4 +1,5 @@
 /** Converts between `AllocationResponse` messages and the status of a GameServerAllocation. */
+
 import { create } from "@bufbuild/protobuf";
 import type {
   GameServerAllocation,
@@ -7,6 +8,7 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterExplanation } from "#api/allocation/placement.ts";
 import type { NodeAddress } from "#api/core/node.ts";
+import { mapValues } from "#api/meta/json.ts";
 import {
   type AllocationResponse,
   AllocationResponseSchema,
@@ -14,7 +16,7 @@ import {
   type SelectorExplanation as ExplanationMessage,
   SelectorExplanationSchema,
 } from "#proto/gen/allocation/allocation_pb.ts";
-import { fieldsOf, mapValues, withoutEmpty } from "./fields.ts";
+import { fieldsOf, withoutEmpty } from "./fields.ts";
 
 export function toResponse(status: GameServerAllocationStatus): AllocationResponse {
   return create(AllocationResponseSchema, {

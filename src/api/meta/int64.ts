@@ -1,5 +1,5 @@
 /** From wire JSON to memory: the members that a schema calls int64 become `bigint`. */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf } from "./json.ts";
+import { asObject, isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf } from "./json.ts";
 
 type Convert = (value: JsonValue) => JsonValue;
 
@@ -19,7 +19,7 @@ function converterOf(schema: JsonValue | undefined): Convert | undefined {
   const items = converterOf(schema.items);
   if (items) return (value) => (Array.isArray(value) ? convertItems(value, items) : value);
   const members = new Map<string, Convert>();
-  for (const [name, member] of Object.entries(isJsonObject(schema.properties) ? schema.properties : {})) {
+  for (const [name, member] of Object.entries(asObject(schema.properties))) {
     const convert = converterOf(member);
     if (convert) members.set(name, convert);
   }

@@ -98,3 +98,16 @@ export function valueAt(value: unknown, ...names: readonly string[]): JsonValue 
     value as JsonValue | undefined,
   );
 }
+
+/** The value if it is an object, and otherwise an empty one. */
+export const asObject = (value: unknown): JsonObject => (isJsonObject(value) ? value : {});
+
+/** The objects in a list. None if the value is not a list. */
+export const objectsOf = (list: unknown): JsonObject[] => (Array.isArray(list) ? list.filter(isJsonObject) : []);
+
+export function mapValues<T, U>(
+  map: Readonly<Record<string, T>> | null | undefined,
+  change: (value: T) => U,
+): Record<string, U> {
+  return Object.fromEntries(Object.entries(map ?? {}).map(([key, value]) => [key, change(value)]));
+}

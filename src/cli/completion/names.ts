@@ -3,7 +3,7 @@
 import { homedir } from "node:os";
 import { GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
-import { isJsonObject } from "#api/meta/json.ts";
+import { objectsOf, valueAt } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
@@ -97,6 +97,5 @@ async function listMetadata(
     query: { limit: String(MAX_NAMES) },
     accept: METADATA_ONLY,
   });
-  const items = isJsonObject(list) && Array.isArray(list.items) ? list.items.filter(isJsonObject) : [];
-  return items.map((item) => (item as unknown as KubeObject).metadata);
+  return objectsOf(valueAt(list, "items")).map((item) => (item as unknown as KubeObject).metadata);
 }

@@ -10,7 +10,7 @@ import type { Event } from "#api/core/event.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { formatDuration } from "#api/meta/duration.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue, mapValues } from "#api/meta/json.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
 import { describeLaunch } from "#diagnosis/explain/launch.ts";
@@ -30,7 +30,7 @@ type Cell = string | number | boolean | null | undefined;
 /** `now` is in milliseconds since the epoch. */
 export function formatDescription(object: KubeObject, related: Related, now: number): string {
   const { apiVersion: _, kind, metadata: __, status, ...fields } = object as unknown as JsonObject;
-  const { conditions, ...state } = isJsonObject(status) ? status : ({} as JsonObject);
+  const { conditions, ...state } = asObject(status);
   const hidden = kind === "Secret" && isJsonObject(fields.data) ? { data: sizesOf(fields.data) } : {};
   const { autoscalers, sets, servers, pod, events } = related;
   return [
@@ -113,9 +113,7 @@ const shorten = (text: string): string =>
   text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH)} …` : text;
 
 const sizesOf = (data: JsonObject): JsonObject =>
-  Object.fromEntries(
-    Object.entries(data).map(([key, value]) => [key, `${Buffer.byteLength(String(value), "base64")} bytes`]),
-  );
+  mapValues(data, (value) => `${Buffer.byteLength(String(value), "base64")} bytes`);
 
 function field(name: string, value: JsonValue | undefined): string[] {
   if (value === undefined || value === null || (isJsonObject(value) && Object.keys(value).length === 0)) return [];

@@ -2,7 +2,7 @@
 import { gunzipSync } from "node:zlib";
 import type { Secret } from "#api/core/resources.ts";
 import { InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
-import { isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
 import { contentOf } from "#operations/manifests.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
@@ -51,7 +51,7 @@ export function decodeRelease({ metadata: { labels }, data }: Secret): Release {
     status: textAt(labels, "status") ?? "",
     chartName: textAt(release, "chart.metadata.name") ?? "",
     chartVersion: textAt(release, "chart.metadata.version") ?? "",
-    values: isJsonObject(values) ? values : {},
+    values: asObject(values),
   };
 }
 

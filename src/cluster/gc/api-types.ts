@@ -1,5 +1,5 @@
 /** Discovers the served resources from `/api/v1`, `/apis` and `/apis/GROUP/VERSION`. */
-import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { type JsonValue, objectsOf, valueAt } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import type { Client } from "#kube/client.ts";
 
@@ -19,13 +19,13 @@ export interface ApiTypes {
 /** Rejects only when the core group or the list of groups cannot be read. */
 export async function discoverTypes(client: Pick<Client, "raw">): Promise<ApiTypes> {
   const core = await client.raw("GET", "/api/v1");
-  const groups = objects((await client.raw("GET", "/apis")) as JsonObject, "groups");
+  const groups = objectsOf(valueAt(await client.raw("GET", "/apis"), "groups"));
   const found = new Map(typesIn(core, "", "v1").map((type) => [idOf(type), type]));
   let incomplete = false;
   for (const group of groups) {
     const name = String(group.name);
-    const preferred = isJsonObject(group.preferredVersion) ? group.preferredVersion.version : undefined;
-    const versions = objects(group, "versions").map(({ version }) => String(version));
+    const preferred = valueAt(group, "preferredVersion", "version");
+    const versions = objectsOf(group.versions).map(({ version }) => String(version));
     for (const version of [...new Set([...(preferred ? [String(preferred)] : []), ...versions])]) {
       try {
         for (const type of typesIn(await client.raw("GET", `/apis/${name}/${version}`), name, version))
@@ -47,7 +47,7 @@ export const groupOf = (apiVersion: string): string =>
   apiVersion.includes("/") ? apiVersion.slice(0, apiVersion.indexOf("/")) : "";
 
 function typesIn(list: JsonValue, group: string, version: string): readonly ApiType[] {
-  return objects(list, "resources")
+  return objectsOf(valueAt(list, "resources"))
     .filter(({ name }) => typeof name === "string" && !name.includes("/"))
     .map(({ name, kind, namespaced, verbs }) => ({
       group,
@@ -58,9 +58,4 @@ function typesIn(list: JsonValue, group: string, version: string): readonly ApiT
       verbs: Array.isArray(verbs) ? verbs.map(String) : [],
       decode: (json) => json as unknown as KubeObject,
     }));
-}
-
-function objects(from: JsonValue, member: string): readonly JsonObject[] {
-  const value = isJsonObject(from) ? from[member] : undefined;
-  return Array.isArray(value) ? value.filter(isJsonObject) : [];
 }

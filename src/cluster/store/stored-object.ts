@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { asObject, type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { StoredObject } from "./objects.ts";
 
 const encoder = new TextEncoder();
@@ -6,7 +6,7 @@ const decoder = new TextDecoder();
 
 /** A version of `object` at `revision`. Everything except the metadata is shared with the original. */
 export function stamped(object: JsonObject, revision: number, freeze = false): StoredObject {
-  const metadata = isJsonObject(object.metadata) ? object.metadata : {};
+  const metadata = asObject(object.metadata);
   const copy = { ...object, metadata: { ...metadata, resourceVersion: String(revision) } };
   return version(freeze ? frozen(copy) : copy, revision);
 }

@@ -1,7 +1,7 @@
 /** Predicts, without Helm, what the chart says about a values file. The rules are generated together with the chart. */
 import { Errors } from "typebox/schema";
 import { Settings } from "typebox/system";
-import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import chart from "./chart.generated.json" with { type: "json" };
 import { conflicts, type Values } from "./conflicts.ts";
 
@@ -46,7 +46,7 @@ function withDefaults(defaults: JsonObject, given: JsonObject): Mutable {
   const entries = Object.entries({ ...defaults, ...given }).flatMap(([key, value]): [string, unknown][] => {
     const base: JsonValue | undefined = memberOf(defaults, key);
     if (value === null && base !== undefined) return [];
-    if (isJsonObject(value)) return [[key, withDefaults(isJsonObject(base) ? base : {}, value)]];
+    if (isJsonObject(value)) return [[key, withDefaults(asObject(base), value)]];
     return [[key, typeof value === "bigint" ? Number(value) : value]];
   });
   return Object.fromEntries(entries);

@@ -6,7 +6,7 @@ import type { Fleet, FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts
 import type { RevisionMatches, RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
-import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject, stringifyJson, valueAt } from "#api/meta/json.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { timeText } from "#api/meta/time.ts";
 import { safeguardsOf } from "./safeguards.ts";
@@ -121,7 +121,7 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
   return objects
     .flatMap((object): Revision[] => {
       const { data, revision, metadata } = object;
-      const template = isJsonObject(data) && isJsonObject(data.spec) ? data.spec.template : undefined;
+      const template = valueAt(data, "spec", "template");
       if (!isControlledBy(object, fleet) || !isJsonObject(template)) return [];
       return [
         {

@@ -1,5 +1,5 @@
 /** Checks that JSON can be decoded as a schema's type: value types, integer ranges and timestamps only. */
-import { memberOf } from "#api/meta/json.ts";
+import { asObject, memberOf } from "#api/meta/json.ts";
 import { child, index, key } from "../../meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "../../meta/json.ts";
 import { isTime } from "../../meta/time.ts";
@@ -50,7 +50,7 @@ export function shownValue(value: JsonValue): string {
 }
 
 function memberError(schema: JsonObject, object: JsonObject, path: string): string | undefined {
-  const properties = isJsonObject(schema.properties) ? schema.properties : {};
+  const properties = asObject(schema.properties);
   const others = schema.additionalProperties;
   for (const name of (schema.required ?? []) as readonly string[]) {
     if (object[name] === undefined) return `${child(path, name)}: is required`;

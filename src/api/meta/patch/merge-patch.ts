@@ -1,5 +1,5 @@
 /** JSON Merge Patch (RFC 7386). */
-import { isJsonObject, type JsonObject, type JsonValue } from "../json.ts";
+import { asObject, isJsonObject, type JsonObject, type JsonValue } from "../json.ts";
 
 /**
  * `target` with the patch merged in: members of objects are merged, `null` removes one, anything else replaces.
@@ -7,7 +7,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../json.ts";
  */
 export function applyMergePatch(target: JsonValue | undefined, patch: JsonValue): JsonValue {
   if (!isJsonObject(patch)) return patch;
-  const base: JsonObject = isJsonObject(target) ? target : {};
+  const base: JsonObject = asObject(target);
   const members = new Map(Object.entries(base));
   let changed = base !== target;
   for (const [name, value] of Object.entries(patch)) {

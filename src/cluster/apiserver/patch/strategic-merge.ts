@@ -3,7 +3,7 @@
  * item where the kind's schema says so (`x-kubernetes-patch-strategy`, `x-kubernetes-patch-merge-key`), with directives:
  * `$patch`, `$retainKeys`, `$setElementOrder/LIST`, `$deleteFromPrimitiveList/LIST`.
  */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { asObject, isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { isOrderedAs, mergeKeyOf, reorder } from "./element-order.ts";
 
 const DIRECTIVE = "$patch";
@@ -54,12 +54,12 @@ class Schema {
   member(name: string): Schema {
     const { properties, additionalProperties } = this.#resolved();
     const own = isJsonObject(properties) && Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
-    return new Schema(isJsonObject(own) ? own : {}, this.#definition);
+    return new Schema(asObject(own), this.#definition);
   }
 
   items(): Schema {
     const { items } = this.#resolved();
-    return new Schema(isJsonObject(items) ? items : {}, this.#definition);
+    return new Schema(asObject(items), this.#definition);
   }
 
   #resolved(): JsonObject {

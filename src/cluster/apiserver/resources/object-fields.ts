@@ -1,5 +1,13 @@
 /** Typed accessors and copy-on-write helpers for objects of any kind. */
-import { isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
+import {
+  asObject,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  objectsOf,
+  stringifyJson,
+  valueAt,
+} from "#api/meta/json.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import { type MutableObject, setMember } from "../schema/members.ts";
 
@@ -37,14 +45,12 @@ export function withDefaults(object: JsonObject, defaults: JsonObject): JsonObje
 
 /** The member as an object; an empty one when it is anything else. */
 export function objectAt(object: JsonObject, name: string): JsonObject {
-  const value = object[name];
-  return isJsonObject(value) ? value : {};
+  return asObject(object[name]);
 }
 
 /** The objects of a member that is a list; none when it is anything else. */
 export function objectsAt(object: JsonObject, name: string): readonly JsonObject[] {
-  const value = object[name];
-  return Array.isArray(value) ? value.filter(isJsonObject) : [];
+  return objectsOf(object[name]);
 }
 
 /** The text at a path of members, `""` when there is none; for field selectors. */

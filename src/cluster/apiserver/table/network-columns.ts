@@ -1,11 +1,8 @@
 /** Table cells for Services and Endpoints. */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
-import { textOf } from "./table.ts";
 
-const objectsOf = (value: JsonValue | undefined): readonly JsonObject[] =>
-  Array.isArray(value) ? (value as JsonArray).filter(isJsonObject) : [];
-const textsOf = (value: JsonValue | undefined): readonly string[] =>
-  Array.isArray(value) ? (value as JsonArray).filter((each) => typeof each === "string") : [];
+import { isJsonObject, type JsonObject, objectsOf, valueAt } from "#api/meta/json.ts";
+import { textsOf } from "../crd/definition.ts";
+import { textOf } from "./table.ts";
 
 export function externalAddresses(service: JsonObject): string {
   const own = textsOf(valueAt(service, "spec", "externalIPs"));
