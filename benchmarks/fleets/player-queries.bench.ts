@@ -6,14 +6,16 @@
  * - `player-queries-memory`: the mean private memory of the wrappers and their queries in that minute.
  * - `wrapper-memory`, with `--baseline FOLDER`: the same for wrappers without the flags, against those of that checkout.
  */
+
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { connect } from "#local/connection.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { attempt, childrenOf } from "#runtime/games/process-tree.ts";
+import { childrenOf } from "#runtime/games/process-tree.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { processesOf } from "#tests/process-harness/processes.ts";
 import { compile, inFolder, privateMemory, processorMs, ROOT, RunningCluster, START, until } from "../cluster.ts";

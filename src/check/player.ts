@@ -1,4 +1,5 @@
 /** Plays one match of the check's game. */
+import { attempt } from "#api/meta/attempt.ts";
 import type { CheckReply } from "#api/stadion/check.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
@@ -65,10 +66,6 @@ export async function endMatch(endpoint: Endpoint, { key, match, clock, signal }
 }
 
 function parse(text: string): CheckReply | undefined {
-  try {
-    const reply = JSON.parse(text) as CheckReply;
-    return typeof reply.process === "string" ? reply : undefined;
-  } catch {
-    return undefined;
-  }
+  const reply: CheckReply | null | undefined = attempt(() => JSON.parse(text));
+  return typeof reply?.process === "string" ? reply : undefined;
 }

@@ -1,9 +1,11 @@
 /** Parsers for command-line arguments. */
+
 import { isIP } from "node:net";
 import { InvalidArgumentError } from "commander";
+import { attempt } from "#api/meta/attempt.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import { isDns1123Label, isDns1123Subdomain } from "#api/meta/names.ts";
-import { parseQuantity, type Quantity } from "#api/meta/quantity.ts";
+import { quantityOf } from "#api/meta/quantity.ts";
 import type { PortRange } from "#api/stadion/port-range.ts";
 import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -18,31 +20,18 @@ export function wholeNumber(text: string): number {
 
 /** Parses seconds or a duration, into milliseconds. */
 export function durationMs(text: string): number {
-  try {
-    const ms = parseDuration(/^\d+$/.test(text) ? `${text}s` : text);
-    if (ms >= 0) return ms;
-  } catch {
-    // Reported below.
-  }
+  const ms = attempt(() => parseDuration(/^\d+$/.test(text) ? `${text}s` : text));
+  if (ms !== undefined && ms >= 0) return ms;
   throw new InvalidArgumentError("It must be a number of seconds, or a duration such as 90s or 10m.");
 }
 
-/** 0 means that the system chooses one. */
 /** Parses a duration of whole seconds, up to `max`. */
 export const seconds =
   (max: number) =>
   (text: string): number => {
-    const invalid = new InvalidArgumentError(
-      `It must be a duration of whole seconds from 0s to ${max}s, such as 20 or 20s.`,
-    );
-    let value: number;
-    try {
-      value = durationMs(text) / 1000;
-    } catch {
-      throw invalid;
-    }
-    if (!Number.isInteger(value) || value < 0 || value > max) throw invalid;
-    return value;
+    const value = attempt(() => durationMs(text) / 1000);
+    if (value !== undefined && Number.isInteger(value) && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a duration of whole seconds from 0s to ${max}s, such as 20 or 20s.`);
   };
 
 export function nonEmpty(text: string): string {
@@ -79,12 +68,8 @@ export function portRange(text: string): PortRange {
 
 /** Validates a positive quantity, such as `500m` or `8Gi`. */
 export function amount(text: string): string {
-  let quantity: Quantity;
-  try {
-    quantity = parseQuantity(text);
-  } catch (cause) {
-    throw new RangeError("It must be a quantity, such as 2, 500m or 8Gi.", { cause });
-  }
+  const quantity = quantityOf(text);
+  if (!quantity) throw new RangeError("It must be a quantity, such as 2, 500m or 8Gi.");
   if (quantity.nano <= 0n) throw new RangeError("It must be greater than zero.");
   return text;
 }

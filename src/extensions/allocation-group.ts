@@ -26,6 +26,7 @@ import {
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
 import { asObject, isJsonObject, type JsonObject } from "#api/meta/json.ts";
@@ -133,11 +134,7 @@ function withDetails(status: Status, outcome: Failed, wantsReason: boolean): Sta
 
 /** The `timeout` parameter that Kubernetes clients send, in milliseconds: 0 for none, and undefined if it is malformed. */
 function timeoutOf(query: URLSearchParams): number | undefined {
-  try {
-    return Math.max(0, parseDuration(query.get("timeout") || "0"));
-  } catch {
-    return undefined;
-  }
+  return attempt(() => Math.max(0, parseDuration(query.get("timeout") || "0")));
 }
 
 /** Clients match on the text that Agones returns for the errors of other clusters. */

@@ -1,9 +1,11 @@
 /** Identifies the build that a local command runs, by the contents of its program and scripts. */
+
 import { createHash } from "node:crypto";
 import { createReadStream, type Stats, statSync } from "node:fs";
 import { open, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { attempt } from "#api/meta/attempt.ts";
 import type { Build } from "#api/stadion/image-map.ts";
 
 /** For one command. A file that does not fit is identified by its size and modification time. */
@@ -80,11 +82,7 @@ export async function newerFile(
 
 /** `undefined` for any text that is not the path of something, such as one that is too long. */
 export function statOf(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => statSync(path));
 }
 
 /** `undefined` for a program that may be run but not read. */

@@ -1,6 +1,8 @@
 /** Formats suggested commands so that they can be pasted into a shell. */
+
 import { existsSync } from "node:fs";
 import { basename, delimiter, dirname, join, parse, resolve, sep } from "node:path";
+import { attempt } from "#api/meta/attempt.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -22,11 +24,7 @@ export function programName(env: Environment = process.env, script: string = pro
 export function enclosingFolders(): string[] {
   const from = (folder: string): string[] =>
     dirname(folder) === folder ? [folder] : [folder, ...from(dirname(folder))];
-  try {
-    return from(process.cwd());
-  } catch {
-    return [];
-  }
+  return attempt(() => from(process.cwd())) ?? [];
 }
 
 /** True below a project that has installed Stadion, and if the nearest project is Stadion's clone. */

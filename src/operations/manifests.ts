@@ -1,6 +1,7 @@
 import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { attempt } from "#api/meta/attempt.ts";
 import { checkJsonLimits, InputLimitError, MAX_FILE_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -120,11 +121,7 @@ async function documentsOf(file: string, content: string, isJson: boolean): Prom
 /** Returns `undefined` for invalid JSON, because the YAML parser gives better errors. */
 function jsonOf(content: string): JsonValue | undefined {
   checkJsonLimits(content, MAX_FILE_VALUES);
-  try {
-    return parseJson(content);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => parseJson(content));
 }
 
 /** The text of a file, or of standard input for `-`. Rejects with `StadionError`. */

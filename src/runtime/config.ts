@@ -1,3 +1,4 @@
+import { attempt } from "#api/meta/attempt.ts";
 import { formatDuration, parseDuration } from "#api/meta/duration.ts";
 import { isJsonObject, type JsonObject, memberOf, parseJson } from "#api/meta/json.ts";
 import { parseQuantity, type Quantity, quantityToString } from "#api/meta/quantity.ts";
@@ -161,7 +162,7 @@ export function readConfig<T extends Options>(
     const variable = variableOf(name);
     const fromEnv = isServiceLink(variable, env[variable]) ? undefined : env[variable];
     const value = flags.get(name) ?? (option.mayBeEmpty ? fromEnv : fromEnv || undefined);
-    const parsed = value === undefined ? option.default : attempt(option, value);
+    const parsed = value === undefined ? option.default : attempt(() => option.parse(value));
     if (value !== undefined && parsed === undefined) {
       const where = flags.has(name) ? `--${name}` : variable;
       problems.push(`${where} must be ${option.kind}, but is ${JSON.stringify(value)}`);
@@ -214,14 +215,6 @@ function noSuchFlag(options: Options, argument: string): string {
   const [flag = ""] = argument.split("=", 1);
   const near = nearestWord(flag.replace(/^-+/, ""), [...Object.keys(options), "help", "version"]);
   return `unknown flag ${flag}${near === undefined ? "" : `: did you mean --${near}?`}`;
-}
-
-function attempt(option: Option<unknown>, value: string): unknown {
-  try {
-    return option.parse(value);
-  } catch {
-    return undefined;
-  }
 }
 
 const camelCase = (name: string): string => name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());

@@ -1,5 +1,7 @@
 /** Reads from `/proc` which files are open. */
+
 import { constants, lstatSync, readdirSync, readlinkSync } from "node:fs";
+import { attempt } from "#api/meta/attempt.ts";
 
 /** The real paths of the files that any process has open for writing. Empty outside Linux. Only root sees other users' processes. */
 export function filesOpenForWriting(): ReadonlySet<string> {
@@ -17,9 +19,5 @@ export function filesOpenForWriting(): ReadonlySet<string> {
 
 /** A process can exit or close a file at any time. */
 function unlessGone(read: () => string[]): string[] {
-  try {
-    return read();
-  } catch {
-    return [];
-  }
+  return attempt(read) ?? [];
 }

@@ -2,9 +2,11 @@
  * Reads process information from `/proc`. The reads are small and served from memory. Resource errors such as EMFILE are thrown,
  * so that they are not mistaken for an exited process.
  */
+
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { uptime } from "node:os";
+import { attempt } from "#api/meta/attempt.ts";
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -44,14 +46,20 @@ function unread(error: unknown): undefined {
   if (RESOURCE_ERRORS.has((error as NodeJS.ErrnoException).code)) throw error;
 }
 
-/** Fields of `/proc/PID/stat` (proc(5)); `undefined` when there is no such process. */
-export function readStat(pid: number): Stat | undefined {
-  let text: string;
+function ifReadable<T>(read: () => T): T | undefined {
   try {
-    text = readFileSync(`/proc/${pid}/stat`, "latin1");
+    return read();
   } catch (error) {
     return unread(error);
   }
+}
+
+const readText = (path: string, encoding: BufferEncoding = "latin1"): string | undefined =>
+  ifReadable(() => readFileSync(`/proc/${path}`, encoding));
+
+/** Fields of `/proc/PID/stat` (proc(5)); `undefined` when there is no such process. */
+export function readStat(pid: number): Stat | undefined {
+  const text = readText(`${pid}/stat`) ?? "";
   // The second field is the program's name in parentheses and may hold anything, parentheses and spaces included.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [state, startTime] = [fields[0], fields[19]];
@@ -91,47 +99,27 @@ export function isAlive({ pid, startTime }: ProcessIdentity): boolean {
 
 /** True if the process is suspended by a signal. False if the state cannot be read. */
 export function isSuspended({ pid, startTime }: ProcessIdentity): boolean {
-  try {
-    const stat = readStat(pid);
-    return stat?.startTime === startTime && stat.state === "T";
-  } catch {
-    return false;
-  }
+  const stat = attempt(() => readStat(pid));
+  return stat?.startTime === startTime && stat.state === "T";
 }
 
 export function firstChild(pid: number): number | undefined {
-  try {
-    const [child] = readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").split(" ");
-    return child ? Number(child) : undefined;
-  } catch (error) {
-    return unread(error);
-  }
+  const child = readText(`${pid}/task/${pid}/children`)?.split(" ")[0];
+  return child ? Number(child) : undefined;
 }
 
 /** Empty for a process that has exited. */
 export function commandLineOf(pid: number): readonly string[] {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
-  } catch (error) {
-    return unread(error) ?? [];
-  }
+  return readText(`${pid}/cmdline`, "utf8")?.split("\0") ?? [];
 }
 
 export function nameOf(pid: number): string | undefined {
-  try {
-    return readFileSync(`/proc/${pid}/comm`, "utf8").trimEnd();
-  } catch (error) {
-    return unread(error);
-  }
+  return readText(`${pid}/comm`, "utf8")?.trimEnd();
 }
 
 /** The current path of a process's standard output, even if the file was moved. */
 export function stdoutPathOf(pid: number): string | undefined {
-  try {
-    return readlinkSync(`/proc/${pid}/fd/1`);
-  } catch (error) {
-    return unread(error);
-  }
+  return ifReadable(() => readlinkSync(`/proc/${pid}/fd/1`));
 }
 
 export const allPids = async (): Promise<number[]> => (await readdir("/proc")).map(Number).filter(Number.isInteger);
@@ -173,12 +161,8 @@ const O_CLOEXEC = 0o2_000_000;
 /** This process's descriptors above 2 that a child would inherit. */
 export function inheritableDescriptors(): readonly number[] {
   const isInheritable = (descriptor: number): boolean => {
-    try {
-      const flags = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, "latin1"))?.[1];
-      return flags !== undefined && (Number.parseInt(flags, 8) & O_CLOEXEC) === 0;
-    } catch (error) {
-      return unread(error) ?? false;
-    }
+    const flags = /^flags:\s*(\d+)/m.exec(readText(`self/fdinfo/${descriptor}`) ?? "")?.[1];
+    return flags !== undefined && (Number.parseInt(flags, 8) & O_CLOEXEC) === 0;
   };
   return readdirSync("/proc/self/fd")
     .map(Number)

@@ -1,27 +1,20 @@
 import { execFile } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
+import { attempt } from "#api/meta/attempt.ts";
 import { readStat } from "./proc-files.ts";
 
 const TASKKILL_NOT_FOUND = 128;
 
 /** Signals a process, or a process group if `pid` is negative. Returns false if it is gone or belongs to another user. */
 export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
-  }
+  return attempt(() => process.kill(pid, signal)) ?? false;
 }
 
 /** Where procfs is available, a zombie counts as exited. */
 export function isRunning(pid: number): boolean {
   if (!sendSignal(pid, 0)) return false;
-  try {
-    return !readStat(pid)?.hasExited;
-  } catch {
-    return true;
-  }
+  return !attempt(() => readStat(pid))?.hasExited;
 }
 
 /** An exit status as shells report it: the exit code, or 128 + n for signal n. */

@@ -1,6 +1,7 @@
 /** Validates an endpoint: a URL or Service, and its CA bundle. */
 
 import { X509Certificate } from "node:crypto";
+import { attempt } from "#api/meta/attempt.ts";
 import { child, duplicate, type FieldError, invalid, required } from "../meta/field.ts";
 import type { UrlConfiguration } from "./policy.ts";
 import { isUrlReference } from "./url-syntax.ts";
@@ -25,13 +26,5 @@ export function validateUrl(configuration: UrlConfiguration | null | undefined, 
 export function certificatesOf(base64: string): readonly string[] {
   const text = Buffer.from(base64, "base64").toString("latin1");
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
-  return blocks.filter(isCertificate);
-}
-
-function isCertificate(pem: string): boolean {
-  try {
-    return new X509Certificate(pem).raw.length > 0;
-  } catch {
-    return false;
-  }
+  return blocks.filter((pem) => attempt(() => new X509Certificate(pem)));
 }

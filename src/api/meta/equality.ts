@@ -1,6 +1,6 @@
 /** Equality of JSON values: exact (`deepEqual`), and as a typed Kubernetes object would compare (`semanticEqual`). */
 import { isJsonObject, type JsonArray, type JsonObject, memberOf } from "./json.ts";
-import { compareQuantities, parseQuantity, type Quantity } from "./quantity.ts";
+import { compareQuantities, quantityOf } from "./quantity.ts";
 
 /** A JSON value or a typed object that is one. */
 type Member = unknown;
@@ -132,13 +132,4 @@ function sameMap(a: JsonObject, b: JsonObject, equal: (a: Member, b: Member) => 
 function sameQuantity(a: Member, b: Member): boolean {
   const [left, right] = [quantityOf(a), quantityOf(b)];
   return left && right ? compareQuantities(left, right) === 0 : deepEqual(a, b);
-}
-
-function quantityOf(value: Member): Quantity | undefined {
-  if (typeof value !== "string" && typeof value !== "number" && typeof value !== "bigint") return undefined;
-  try {
-    return parseQuantity(value);
-  } catch {
-    return undefined;
-  }
 }

@@ -2,6 +2,7 @@
  * The part of kubectl's JSONPath that printer columns and the command line use: `.a.b`, `.a\.b`, `['a.b']`, `[0]`, `[-1]`, `[*]`, `.*` and filters
  * such as `[?(@.type=="Ready")]`.
  */
+import { attempt } from "./attempt.ts";
 import { isJsonObject, type JsonValue, memberOf } from "./json.ts";
 
 /** Finds the values at a path, in order; a step that leads nowhere finds nothing. */
@@ -25,11 +26,7 @@ export function compileJsonPath(path: string): JsonPath {
 
 /** As `compileJsonPath`, but a path outside the supported part finds nothing. */
 export function tolerantJsonPath(path: string): JsonPath {
-  try {
-    return compileJsonPath(path);
-  } catch {
-    return () => [];
-  }
+  return attempt(() => compileJsonPath(path)) ?? (() => []);
 }
 
 const STEP = [

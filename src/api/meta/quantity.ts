@@ -1,5 +1,7 @@
 /** Resource quantities (apimachinery `api/resource`): `1500m`, `0.5`, `64Mi`, `1e3`. Exact; never a floating-point number. */
 
+import { attempt } from "./attempt.ts";
+
 /** How a quantity is written: with `Ki`, `Mi` …; with `m`, `k`, `M` …; or with an exponent. */
 type QuantityFormat = "BinarySI" | "DecimalSI" | "DecimalExponent";
 
@@ -141,4 +143,10 @@ function factorOut(value: bigint, base: bigint, max: number): readonly [bigint, 
     power++;
   }
   return [rest, power];
+}
+
+/** `undefined` for any value that is not a quantity. */
+export function quantityOf(value: unknown): Quantity | undefined {
+  const isScalar = typeof value === "string" || typeof value === "number" || typeof value === "bigint";
+  return isScalar ? attempt(() => parseQuantity(value)) : undefined;
 }

@@ -10,6 +10,7 @@ import {
 } from "#api/allocation/token.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { builtIn } from "#api/core/resources.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { isNotFound } from "#api/meta/status.ts";
@@ -209,12 +210,8 @@ function namespaces(text: string, before: readonly string[] = []): readonly stri
 
 function lifetimeMs(text: string): number {
   const days = /^(\d{1,5})d$/.exec(text)?.[1];
-  try {
-    const ms = days ? Number(days) * DAY_MS : durationMs(text);
-    if (ms > 0) return ms;
-  } catch {
-    // Reported below.
-  }
+  const ms = days ? Number(days) * DAY_MS : attempt(() => durationMs(text));
+  if (ms) return ms;
   throw new InvalidArgumentError("It must be a positive duration, such as 12h or 90d.");
 }
 

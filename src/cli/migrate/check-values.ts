@@ -1,6 +1,6 @@
 /** The checks of chart values: what the chart says about them, images, and resource limits. */
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
-import { parseQuantity, QuantityError } from "#api/meta/quantity.ts";
+import { quantityOf } from "#api/meta/quantity.ts";
 import { checkChartValues } from "#operations/chart-values/check.ts";
 import { blocker, type CheckName, type Finding, warning } from "./finding.ts";
 import { settingAt } from "./helm-values.ts";
@@ -142,14 +142,8 @@ export function* checkImages(snapshot: Snapshot): Generator<Finding> {
 
 /** Compares a limit with an amount. An absent, zero or invalid limit is below nothing. */
 function isBelow(limit: JsonValue | undefined, amount: string | undefined): boolean {
-  if (limit === undefined || amount === undefined) return false;
-  try {
-    const { nano } = parseQuantity(String(limit));
-    return nano > 0n && nano < parseQuantity(amount).nano;
-  } catch (error) {
-    if (error instanceof QuantityError) return false;
-    throw error;
-  }
+  const nano = quantityOf(limit)?.nano ?? 0n;
+  return nano > 0n && nano < (quantityOf(amount)?.nano ?? 0n);
 }
 
 /** Without values, the limits are those of the running Deployments. */

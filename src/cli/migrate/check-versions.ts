@@ -1,5 +1,7 @@
 /** The checks of Agones' and Kubernetes' versions, and of the Pod layout that depends on them. */
+
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { blocker, type Finding, nameOf, warning } from "./finding.ts";
 import { listAt, textAt } from "./helm-values.ts";
 import { containerOf, controllerVariable, type Snapshot, sidecarsMay } from "./snapshot.ts";
@@ -36,12 +38,8 @@ function oldAgonesMinor(snapshot: Snapshot): number | undefined {
 
 /** Undefined if the text does not set the gate. Invalid gates are a finding of the values. */
 function statedGate(gates: string | undefined): boolean | undefined {
-  try {
-    const value = new URLSearchParams(gates).get("SidecarContainers");
-    return value === null ? undefined : parseFeatureGates(`SidecarContainers=${value}`).SidecarContainers;
-  } catch {
-    return undefined;
-  }
+  const value = new URLSearchParams(gates).get("SidecarContainers");
+  return value === null ? undefined : attempt(() => parseFeatureGates(`SidecarContainers=${value}`).SidecarContainers);
 }
 
 /** `SidecarContainers` today, if that is known, and after the switch. Without values, the running gates are taken to stay. */

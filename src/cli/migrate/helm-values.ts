@@ -1,6 +1,8 @@
 /** Reads Helm values from a release's Secret or from files. Values can hold private keys, so errors never quote them. */
+
 import { gunzipSync } from "node:zlib";
 import type { Secret } from "#api/core/resources.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
 import { asObject, isJsonObject, type JsonObject, type JsonValue, stringifyJson, valueAt } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -37,21 +39,15 @@ export function listAt(value: unknown, path: string): readonly JsonValue[] {
 
 /** Helm stores a release as gzipped JSON in base64, which the Secret encodes once more. */
 export function decodeRelease({ metadata: { labels }, data }: Secret): Release {
-  let release: JsonValue | undefined;
-  try {
-    const packed = Buffer.from(Buffer.from(data?.release ?? "", "base64").toString(), "base64");
-    release = JSON.parse(gunzipSync(packed, { maxOutputLength: MAX_RELEASE_BYTES }).toString());
-  } catch {
-    release = undefined;
-  }
-  const values = settingAt(release, "config");
+  const packed = Buffer.from(Buffer.from(data?.release ?? "", "base64").toString(), "base64");
+  const release = attempt(() => JSON.parse(gunzipSync(packed, { maxOutputLength: MAX_RELEASE_BYTES }).toString()));
   return {
     name: textAt(labels, "name") ?? "",
     revision: Number(textAt(labels, "version")),
     status: textAt(labels, "status") ?? "",
     chartName: textAt(release, "chart.metadata.name") ?? "",
     chartVersion: textAt(release, "chart.metadata.version") ?? "",
-    values: asObject(values),
+    values: asObject(settingAt(release, "config")),
   };
 }
 

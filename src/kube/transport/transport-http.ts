@@ -1,4 +1,5 @@
-import { type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { attempt } from "#api/meta/attempt.ts";
+import { parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
@@ -72,8 +73,14 @@ export function httpTransport(options: HttpTransportOptions): HttpTransport {
         bodyTimeoutMs,
       });
       request.onHeaders?.(response.headers);
-      if (response.code >= 400)
-        throw responseError(response.code, jsonOr(await response.text()), response.headers["retry-after"]);
+      if (response.code >= 400) {
+        const text = await response.text();
+        throw responseError(
+          response.code,
+          attempt(() => parseJson(text)),
+          response.headers["retry-after"],
+        );
+      }
       request.onResponse?.(response.code, response.warnings);
       return response;
     });
@@ -140,12 +147,4 @@ async function* untilAborted<T>(request: TransportRequest, items: AsyncIterable<
 function queryText(query: TransportRequest["query"] = {}): string {
   const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
   return given.length === 0 ? "" : `?${new URLSearchParams(given)}`;
-}
-
-function jsonOr(text: string): JsonValue | undefined {
-  try {
-    return parseJson(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,8 @@
 /** Decides whether players who are sent to an address reach the sockets on its port. */
+
 import { isIP, SocketAddress } from "node:net";
 import { networkInterfaces } from "node:os";
+import { attempt } from "#api/meta/attempt.ts";
 import { isLoopbackName } from "#net/http/allowed-hosts.ts";
 
 /** A game that listens here declares that a proxy on this machine forwards its players. */
@@ -20,11 +22,7 @@ export function tableAddress(hex: string): string {
 
 /** Empty if the system does not tell, as in some sandboxes. */
 export function machineAddresses(): readonly string[] {
-  try {
-    return Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
-  } catch {
-    return [];
-  }
+  return Object.values(attempt(networkInterfaces) ?? {}).flatMap((each = []) => each.map(({ address }) => address));
 }
 
 const isLoopback = (address: string): boolean => address.startsWith("127.") || address === "::1";

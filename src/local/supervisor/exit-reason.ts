@@ -1,4 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { attempt } from "#api/meta/attempt.ts";
 
 /** Bytes to read from the end of the log. */
 const TAIL = 16 * 1024;
@@ -32,12 +33,8 @@ function readRecord(line: string): string | undefined {
 }
 
 function tail(file: string): string {
-  let descriptor: number;
-  try {
-    descriptor = openSync(file, "r");
-  } catch {
-    return "";
-  }
+  const descriptor = attempt(() => openSync(file, "r"));
+  if (descriptor === undefined) return "";
   try {
     const { size } = fstatSync(descriptor);
     const bytes = Buffer.alloc(Math.min(TAIL, size));

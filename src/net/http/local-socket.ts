@@ -2,10 +2,12 @@
  * Local sockets are named by a file path. On Windows, the path stands for a named pipe. A pipe is not protected by the folder's
  * permissions, so requests on it carry the token from the file `token` in that folder.
  */
+
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { attempt } from "#api/meta/attempt.ts";
 
 export const usesNamedPipes = (): boolean => process.platform === "win32";
 
@@ -31,9 +33,5 @@ export function socketTarget(path: string): { socketPath: string; token?: () => 
 }
 
 function canonical(folder: string): string {
-  try {
-    return realpathSync.native(folder);
-  } catch {
-    return resolve(folder);
-  }
+  return attempt(() => realpathSync.native(folder)) ?? resolve(folder);
 }

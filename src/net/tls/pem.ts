@@ -1,5 +1,7 @@
 /** Reads certificates, and their names as a TLS handshake carries them. */
+
 import { X509Certificate } from "node:crypto";
+import { attempt } from "#api/meta/attempt.ts";
 
 /** A PEM block. The group is its base64 text. */
 export const CERTIFICATE = /-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g;
@@ -8,13 +10,7 @@ const VERSION = 0xa0;
 
 /** The valid certificates in PEM text. Anything else in it is skipped. */
 export function parseCertificates(pem: string): X509Certificate[] {
-  return (pem.match(CERTIFICATE) ?? []).flatMap((block) => {
-    try {
-      return [new X509Certificate(block)];
-    } catch {
-      return [];
-    }
-  });
+  return (pem.match(CERTIFICATE) ?? []).flatMap((block) => attempt(() => new X509Certificate(block)) ?? []);
 }
 
 /** Splits the content of a DER element into its elements. Throws for BER's indefinite length. */

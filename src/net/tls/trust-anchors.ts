@@ -1,5 +1,6 @@
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
+import { attempt } from "#api/meta/attempt.ts";
 import { CERTIFICATE, namesOf, parseCertificates } from "./pem.ts";
 import { placeholderNamed } from "./x509.ts";
 
@@ -153,9 +154,5 @@ export const isSelfSigned = (certificate: X509Certificate): boolean => isSignedB
 
 /** Undefined if OpenSSL cannot read the signer's key. */
 function isSignedBy(certificate: X509Certificate, signer: X509Certificate): boolean | undefined {
-  try {
-    return certificate.verify(signer.publicKey);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => certificate.verify(signer.publicKey));
 }

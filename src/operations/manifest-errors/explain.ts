@@ -1,6 +1,8 @@
 /** Turns an API server's rejection of a manifest into problems with a position, a value and a suggestion. */
+
 import { shownValue } from "#api/agones/schema/type-error.ts";
 import { canonicalQuantities } from "#api/core/quantities.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { quoted } from "#api/meta/quote.ts";
@@ -133,9 +135,5 @@ function wrongType(field: string, expected: string, value: JsonValue): string {
 
 /** Go's escapes are mostly those of JSON. */
 function unquoted(text: string): string {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text.slice(1, -1);
-  }
+  return attempt(() => JSON.parse(text)) ?? text.slice(1, -1);
 }

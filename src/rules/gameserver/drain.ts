@@ -5,7 +5,8 @@
 
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isJsonObject } from "#api/meta/json.ts";
+import { attempt } from "#api/meta/attempt.ts";
+import { asObject } from "#api/meta/json.ts";
 import { canonicalTime, timeText } from "#api/meta/time.ts";
 
 /** The less urgent warnings, as a JSON object of deadlines by reason. Present only while there are several. */
@@ -100,10 +101,5 @@ function warningsOf({ metadata: { annotations } }: GameServer): DrainWarning[] {
 }
 
 function entriesOf(json: string | undefined): [string, unknown][] {
-  try {
-    const value = json && JSON.parse(json);
-    return isJsonObject(value) ? Object.entries(value) : [];
-  } catch {
-    return [];
-  }
+  return Object.entries(asObject(json && attempt(() => JSON.parse(json))));
 }

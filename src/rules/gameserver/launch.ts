@@ -4,7 +4,8 @@ import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
-import { isJsonObject } from "#api/meta/json.ts";
+import { attempt } from "#api/meta/attempt.ts";
+import { asObject } from "#api/meta/json.ts";
 import {
   PARAMETERS_ANNOTATION,
   RESTART_TEST_ANNOTATION,
@@ -36,7 +37,7 @@ export const defaultParameters = ({ launch }: GameServerSpec): Record<string, st
 
 /** Every declared parameter, with the value for the server's match. */
 export function parametersOf({ spec, metadata }: GameServer): Record<string, string> {
-  const given = parse(metadata.annotations?.[PARAMETERS_ANNOTATION]);
+  const given = asObject(attempt(() => JSON.parse(metadata.annotations?.[PARAMETERS_ANNOTATION] ?? "{}")));
   return Object.fromEntries(
     Object.entries(defaultParameters(spec)).map(([name, fallback]) => {
       const value = given[name];
@@ -49,15 +50,6 @@ export function parametersOf({ spec, metadata }: GameServer): Record<string, str
 export function untestedParameters(server: GameServer): [string, string][] {
   const defaults = defaultParameters(server.spec);
   return Object.entries(parametersOf(server)).filter(([name, value]) => value !== defaults[name]);
-}
-
-function parse(text = "{}"): Readonly<Record<string, unknown>> {
-  try {
-    const value = JSON.parse(text);
-    return isJsonObject(value) ? value : {};
-  } catch {
-    return {};
-  }
 }
 
 /** Filled in like a parameter, because a test server can host matches after a switch back to Agones. */

@@ -1,7 +1,9 @@
 /** The transition to a server's next run, and the record of replaced metadata that it needs. */
+
 import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isJsonObject } from "#api/meta/json.ts";
+import { attempt } from "#api/meta/attempt.ts";
+import { asObject } from "#api/meta/json.ts";
 import { runOf } from "../gameserver/reuse.ts";
 import { type Changes, type Entries, edit, endScope, pick, removal, withoutMatchIds } from "./edit.ts";
 import {
@@ -25,12 +27,9 @@ const isFromGame = (key: string): boolean =>
 
 /** Parses `REPLACED_ANNOTATION`. A malformed record counts as empty. */
 function replacedIn({ metadata }: GameServer): Replaced {
-  try {
-    const { labels, annotations } = JSON.parse(metadata.annotations?.[REPLACED_ANNOTATION] ?? "{}");
-    return { labels: isJsonObject(labels) ? labels : {}, annotations: isJsonObject(annotations) ? annotations : {} };
-  } catch {
-    return { labels: {}, annotations: {} };
-  }
+  const text = metadata.annotations?.[REPLACED_ANNOTATION] ?? "{}";
+  const { labels, annotations } = asObject(attempt(() => JSON.parse(text)));
+  return { labels: asObject(labels), annotations: asObject(annotations) };
 }
 
 /** The record at the start of a run: those of `values` that a game can change. */

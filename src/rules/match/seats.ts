@@ -2,8 +2,10 @@
  * The record of held seats: the list values that an allocation named with `holdSeconds`, and whose players have not arrived since.
  * It contains no times, because only the SDK server's clock decides when a hold ends.
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import type { Changes } from "./edit.ts";
 import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "./keys.ts";
 import { lastSdkWrite } from "./write-ids.ts";
@@ -43,12 +45,8 @@ export function hasHoldSince(server: GameServer, version: string | undefined): b
 function recorded(server: GameServer, annotation: string): SeatHold[] {
   const text = server.metadata.annotations?.[annotation];
   if (!text) return [];
-  try {
-    const parsed: unknown = JSON.parse(text);
-    return Array.isArray(parsed) ? stillListed(server, parsed.filter(isSeatHold)) : [];
-  } catch {
-    return [];
-  }
+  const parsed: unknown = attempt(() => JSON.parse(text));
+  return Array.isArray(parsed) ? stillListed(server, parsed.filter(isSeatHold)) : [];
 }
 
 function isSeatHold(value: Partial<SeatHold> | null): value is SeatHold {

@@ -1,8 +1,10 @@
 /** Keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher. `runner/output.go` has the same rules. */
+
 import { closeSync, constants, openSync, readSync } from "node:fs";
+import { attempt } from "#api/meta/attempt.ts";
 import type { Clock } from "../clock.ts";
 import { type Member, reads } from "./decide-roles.ts";
-import { attempt, filesOf, isGone } from "./process-tree.ts";
+import { filesOf, isGone } from "./process-tree.ts";
 
 const POLL_MS = 20;
 const PIPE_BYTES = 64 * 1024;

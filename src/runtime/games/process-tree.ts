@@ -1,8 +1,10 @@
 /** Reads the processes of one game. The wrapper imports this folder, so it uses only APIs of Node.js 20. */
+
 import { spawnSync } from "node:child_process";
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { basename, isAbsolute } from "node:path";
+import { attempt } from "#api/meta/attempt.ts";
 import { listeningSockets } from "../listening-ports.ts";
 import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
 import { isRunning } from "../processes.ts";
@@ -169,12 +171,3 @@ const readScript = (file: string): string | undefined =>
     const found = statSync(file);
     return found.isFile() && found.size <= MAX_SCRIPT_BYTES ? readFileSync(file, "latin1") : undefined;
   });
-
-/** A process can exit at any moment. */
-export function attempt<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
-}

@@ -1,9 +1,10 @@
 /** Logs the signals and exits of a stop. `runner/stop_log.go` writes the same lines. */
+import { attempt } from "#api/meta/attempt.ts";
 import type { Clock } from "../clock.ts";
 import { readStat } from "../proc-files.ts";
 import { sendSignal } from "../processes.ts";
 import type { Member } from "./decide-roles.ts";
-import { attempt, isGone, type ProcessTree } from "./process-tree.ts";
+import { isGone, type ProcessTree } from "./process-tree.ts";
 
 /** More lines would push the game's own output out of a record. */
 const MAX_LINES = 12;

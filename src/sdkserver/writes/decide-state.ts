@@ -7,6 +7,7 @@
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { POSTPONED_STATE_ANNOTATION } from "#rules/match/keys.ts";
@@ -122,12 +123,8 @@ function postponedCall({ metadata, status }: GameServer): { call: StateChange; l
 
 /** A record can have no lists. */
 function parseNames(text: string): readonly string[] {
-  try {
-    const names: unknown = JSON.parse(text);
-    return Array.isArray(names) ? names : [];
-  } catch {
-    return [];
-  }
+  const names: unknown = attempt(() => JSON.parse(text));
+  return Array.isArray(names) ? names : [];
 }
 
 function eventOf({ state, reservedForMs }: StateChange): WriteEvent {

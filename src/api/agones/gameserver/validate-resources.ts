@@ -2,15 +2,10 @@
  * Checks that a container's resources are non-negative and that requests do not exceed limits. Malformed quantities are
  * reported elsewhere.
  */
+import { quantityOf } from "#api/meta/quantity.ts";
 import type { ResourceList, ResourceRequirements } from "../../core/pod.ts";
 import { child, type FieldError, invalid, key } from "../../meta/field.ts";
-import {
-  compareQuantities,
-  parseQuantity,
-  type Quantity,
-  QuantityError,
-  quantityToString,
-} from "../../meta/quantity.ts";
+import { compareQuantities, type Quantity, quantityToString } from "../../meta/quantity.ts";
 
 export const NOT_NEGATIVE = "must be greater than or equal to 0";
 
@@ -30,19 +25,10 @@ function readList(list: ResourceList | undefined, path: string) {
   const quantities = new Map<string, Quantity>();
   const errors: FieldError[] = [];
   for (const [name, text] of Object.entries(list ?? {})) {
-    const quantity = readQuantity(text);
+    const quantity = quantityOf(text);
     if (!quantity) continue;
     quantities.set(name, quantity);
     if (quantity.nano < 0n) errors.push(invalid(key(path, name), quantityToString(quantity), NOT_NEGATIVE));
   }
   return { quantities, errors };
-}
-
-function readQuantity(text: string): Quantity | undefined {
-  try {
-    return parseQuantity(text);
-  } catch (error) {
-    if (error instanceof QuantityError) return undefined;
-    throw error;
-  }
 }

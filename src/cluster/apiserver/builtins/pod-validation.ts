@@ -14,7 +14,7 @@ import {
 } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
-import { compareQuantities, parseQuantity, type Quantity, quantityToString } from "#api/meta/quantity.ts";
+import { compareQuantities, parseQuantity, quantityOf, quantityToString } from "#api/meta/quantity.ts";
 import { asText, objectAt, objectsAt } from "../resources/object-fields.ts";
 
 /** Validation stops here. Only the first errors are reported anyway. */
@@ -151,15 +151,6 @@ function resourceErrors(container: JsonObject, path: string): FieldError[] {
         );
     }
   return errors;
-}
-
-function quantityOf(value: JsonObject[string]): Quantity | undefined {
-  if (typeof value !== "string" && typeof value !== "number") return undefined;
-  try {
-    return parseQuantity(value);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Checks that an update changes only the mutable fields of the spec. */

@@ -1,4 +1,5 @@
 /** The path grammar of the Kubernetes API. */
+import { attempt } from "#api/meta/attempt.ts";
 import { badRequest } from "#api/meta/status.ts";
 
 /** Where a request for stored resources (or for a group's own handler) points. */
@@ -56,12 +57,9 @@ function below(segments: readonly string[], group: string, rest: readonly string
 
 /** Rejects a segment that decodes to text with a slash or a control character. */
 function decodeSegment(segment: string): string {
-  let decoded: string;
-  try {
-    decoded = decodeURIComponent(segment);
-  } catch {
+  const decoded = attempt(() => decodeURIComponent(segment));
+  if (decoded === undefined)
     throw badRequest(`the path segment ${JSON.stringify(segment)} is not valid percent-encoding`);
-  }
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is refused
   if (/[/\u0000-\u001f]/.test(decoded)) throw badRequest(`the path segment ${JSON.stringify(segment)} is not a name`);
   return decoded;

@@ -7,7 +7,7 @@ import { isIPv4, isIPv6 } from "node:net";
 import { IsDate } from "typebox/format";
 import { typeInvalid } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { parseQuantity } from "#api/meta/quantity.ts";
+import { quantityOf } from "#api/meta/quantity.ts";
 import { quoted } from "#api/meta/quote.ts";
 import type { Validate } from "./violations.ts";
 
@@ -71,7 +71,7 @@ const STRING_FORMATS: ReadonlyMap<string, (text: string) => boolean> = new Map([
     ),
   ],
   ["password", () => true],
-  [QUANTITY, isQuantity],
+  [QUANTITY, (text) => quantityOf(text) !== undefined],
   ["ssn", matches(/^\d{3}[- ]?\d{2}[- ]?\d{4}$/)],
   ["uri", isRequestUri],
   ["uuid", matches(/^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i)],
@@ -93,15 +93,6 @@ function isCidr(text: string): boolean {
   const [address = "", bits = "", more] = text.split("/");
   if (more !== undefined || !/^\d{1,3}$/.test(bits)) return false;
   return (isIPv4(address) && Number(bits) <= 32) || (isIPv6(address) && Number(bits) <= 128);
-}
-
-function isQuantity(text: string): boolean {
-  try {
-    parseQuantity(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 /** `date-time` of RFC 3339: no leap second, and an offset or `Z` is required. */
