@@ -189,13 +189,15 @@ export const isNamespaceTerminating = (error: unknown): boolean =>
 export const isRejected = (error: unknown): error is StatusError =>
   error instanceof StatusError && error.status.code < 500;
 
-/** Resolves to `undefined` on NotFound. Other errors propagate. */
-export const unlessNotFound = <T>(request: Promise<T>): Promise<T | undefined> =>
-  request.catch((error: unknown) => {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  });
+/** A `catch` handler that turns these errors into `undefined`. Other errors propagate. */
+export const ignoring =
+  (...expected: readonly ((error: unknown) => boolean)[]) =>
+  (error: unknown): undefined => {
+    if (!expected.some((isExpected) => isExpected(error))) throw error;
+  };
+
+export const unlessNotFound = <T>(request: Promise<T>): Promise<T | undefined> => request.catch(ignoring(isNotFound));
 
 /** Like `unlessNotFound`, but a 404 from a proxy or a restarting API server is still an error. */
 export const unlessDeleted = <T>(request: Promise<T>): Promise<T | undefined> =>
-  request.catch((error: unknown) => (isObjectNotFound(error) ? undefined : Promise.reject(error)));
+  request.catch(ignoring(isObjectNotFound));

@@ -5,7 +5,7 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import { isForbidden } from "#api/meta/status.ts";
+import { ignoring, isForbidden } from "#api/meta/status.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { listAll } from "#kube/list-all.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
@@ -17,9 +17,7 @@ const OTHERS = `!${CHECK_LABEL}`;
 /** A server can end before its Pod is read. */
 const MAX_POD_READS = 5;
 
-function ignoreForbidden(error: unknown): undefined {
-  if (!isForbidden(error)) throw error;
-}
+const ignoreForbidden = ignoring(isForbidden);
 
 export async function readCluster(context: Context): Promise<Cluster> {
   const { client, namespace, isLocal, signal, progress } = context;

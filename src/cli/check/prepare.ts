@@ -1,7 +1,7 @@
 /** What `stadion check` settles before it creates anything: its game's image, and whether real players could get its servers. */
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
-import { isForbidden, isNotFound, unlessNotFound } from "#api/meta/status.ts";
+import { ignoring, isForbidden, isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -25,9 +25,7 @@ export async function prepare(session: Session, client: Reader, flags: PrepareFl
   const others = { namespace, labelSelector: `!${CHECK_LABEL}`, limit: 1 };
   const lists = await unlessNotFound(Promise.all([client.list(FLEETS, others), client.list(GAMESERVERS, others)]));
   if (!lists) throw new StadionError("Refused", "neither Stadion nor Agones is installed in this cluster");
-  const configMap = await client.get(CONFIG_MAPS, namespace, CONFIG_MAP).catch((error: unknown) => {
-    if (!isNotFound(error) && !isForbidden(error)) throw error;
-  });
+  const configMap = await client.get(CONFIG_MAPS, namespace, CONFIG_MAP).catch(ignoring(isNotFound, isForbidden));
   if (configMap?.data?.image) return image ?? configMap.data.image;
 
   if (!image)

@@ -3,7 +3,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { HEALTH_PAUSED_UNTIL_ANNOTATION, isHealthPaused } from "#api/core/health-pause.ts";
 import { PODS } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { ignoring, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { StadionError } from "#operations/errors.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -66,9 +66,7 @@ async function pauseHealth(session: Session, word: string, options: PauseOptions
     throw new StadionError("Refused", `game server ${name} is already Unhealthy and cannot recover`);
   await client.patch(GAMESERVERS, namespace, name, patch);
   // The SDK server reads the GameServer and the node agent reads the Pod. A development server has no Pod.
-  await client.patch(PODS, namespace, name, patch).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-  });
+  await client.patch(PODS, namespace, name, patch).catch(ignoring(isNotFound));
   if (until !== null) session.terminal.out(`${name}: health checks paused until ${until}, for ${formatDuration(ms)}`);
   else if (isHealthPaused(before, now)) session.terminal.out(`${name}: health checks resumed`);
   else session.terminal.out(`${name}: health checks were not paused`);

@@ -7,7 +7,7 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
-import { isConflict, unlessNotFound } from "#api/meta/status.ts";
+import { ignoring, isConflict, isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import { autoscalersOf } from "#operations/autoscalers.ts";
@@ -221,9 +221,9 @@ class Drain {
   async #deleteIdle({ metadata: { namespace = "", name = "", uid, resourceVersion } }: GameServer): Promise<void> {
     this.#context.signal.throwIfAborted();
     const preconditions = { uid, resourceVersion };
-    await unlessNotFound(this.#context.client.delete(GAMESERVERS, namespace, name, { preconditions })).catch(
-      unlessConflict,
-    );
+    await this.#context.client
+      .delete(GAMESERVERS, namespace, name, { preconditions })
+      .catch(ignoring(isNotFound, isConflict));
   }
 
   /** The patch is unconditional, because a busy game would keep outdating the listed version. */
@@ -234,14 +234,10 @@ class Drain {
       ([key, value]) => before[key] !== value,
     );
     const patch = { metadata: { uid, annotations: Object.fromEntries(changed) } };
-    await unlessNotFound(this.#context.client.patch(GAMESERVERS, namespace, name, { type: "merge", patch })).catch(
-      unlessConflict,
-    );
+    await this.#context.client
+      .patch(GAMESERVERS, namespace, name, { type: "merge", patch })
+      .catch(ignoring(isNotFound, isConflict));
   }
 }
 
 const isLive = ({ metadata }: KubeObject): boolean => !metadata.deletionTimestamp;
-
-function unlessConflict(error: unknown): void {
-  if (!isConflict(error)) throw error;
-}

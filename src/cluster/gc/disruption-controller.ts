@@ -7,7 +7,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { DISRUPTION_BUDGETS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { createController } from "#kube/runtime/controller.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -41,11 +41,8 @@ export function createDisruptionController(options: DisruptionControllerOptions)
       const { namespace } = budget.metadata;
       const covered = pods.lister.list().filter((pod) => pod.metadata.namespace === namespace && covers(pod));
       const status = budgetStatus(budget, covered, clock.now());
-      try {
-        if (!deepEqual(status, budget.status)) await client.updateStatus(DISRUPTION_BUDGETS, { ...budget, status });
-      } catch (error) {
-        if (!isNotFound(error)) throw error;
-      }
+      if (!deepEqual(status, budget.status))
+        await unlessNotFound(client.updateStatus(DISRUPTION_BUDGETS, { ...budget, status }));
       return status.disruptedPods && { requeueAfterMs: RECHECK_MS };
     },
     workers: 1,

@@ -3,7 +3,7 @@
  * come from caches, but the owner's absence and the object to delete are always confirmed with the API server.
  */
 import type { KubeObject, OwnerReference } from "#api/meta/object.ts";
-import { isNotFound, unlessNotFound } from "#api/meta/status.ts";
+import { unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type Controller, createController, ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
 import { fastThenSlow } from "#kube/runtime/rate-limiter.ts";
@@ -159,15 +159,10 @@ class GarbageCollector implements Runnable {
     if (!type) throw new ExpectedRetry(`the kind of owner ${reference.kind} ${reference.name} is not served`);
     // Such a reference cannot be resolved, so its owner never counts as absent.
     if (type.namespaced && !node.type.namespaced) return "present";
-    try {
-      const { metadata } = await this.#client.get(type, type.namespaced ? node.namespace : "", reference.name);
-      if (metadata.uid !== reference.uid) return "absent";
-      const deleting = metadata.deletionTimestamp !== undefined;
-      return waitsForDependents({ deleting, finalizers: metadata.finalizers ?? [] }) ? "waiting" : "present";
-    } catch (error) {
-      if (isNotFound(error)) return "absent";
-      throw error;
-    }
+    const owner = await unlessNotFound(this.#client.get(type, type.namespaced ? node.namespace : "", reference.name));
+    if (!owner || owner.metadata.uid !== reference.uid) return "absent";
+    const { deletionTimestamp, finalizers = [] } = owner.metadata;
+    return waitsForDependents({ deleting: deletionTimestamp !== undefined, finalizers }) ? "waiting" : "present";
   }
 
   async #finishDeletion(node: GraphNode): Promise<void> {

@@ -1,7 +1,7 @@
 /** Empties a terminating namespace, then finalizes it. */
 import { NAMESPACES, type Namespace } from "#api/core/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { ignoring, isNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import { createController, ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
@@ -49,10 +49,7 @@ async function finish(client: Client, namespace: Namespace | undefined): Promise
   if (remaining) return { requeueAfterMs: RECHECK_MS };
   // Finalizing now would strand the objects of a group that failed discovery.
   if (types.incomplete) throw new ExpectedRetry("discovery failed for some API groups");
-  const latest = await client.get(NAMESPACES, "", name).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-    return undefined;
-  });
+  const latest = await client.get(NAMESPACES, "", name).catch(ignoring(isNotFound));
   if (!latest || latest.metadata.uid !== uid) return;
   const finalizers = (latest.spec?.finalizers ?? []).filter((each) => each !== FINALIZER);
   const finalized = { ...latest, spec: { ...latest.spec, finalizers } };

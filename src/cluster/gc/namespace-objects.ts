@@ -2,7 +2,7 @@
 import type { PodDisruptionBudget } from "#api/core/disruption-budget.ts";
 import { DISRUPTION_BUDGETS, type Namespace, SERVICE_ACCOUNTS } from "#api/core/resources.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
-import { isAlreadyExists, isForbidden, isNotFound } from "#api/meta/status.ts";
+import { ignoring, isAlreadyExists, isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { createController } from "#kube/runtime/controller.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -36,14 +36,8 @@ const isOfSystem = (namespace: string): boolean => namespace.startsWith("kube-")
 export function createNamespaceObjects(options: NamespaceObjectsOptions): Runnable {
   const { client, informers, budgetFor, clock, log } = options;
   const { namespaces, serviceAccounts, budgets } = informers;
-  const create = async (making: Promise<unknown>): Promise<void> => {
-    try {
-      await making;
-    } catch (error) {
-      // Ignore the error if the object exists or the namespace is terminating.
-      if (!isAlreadyExists(error) && !isNotFound(error) && !isForbidden(error)) throw error;
-    }
-  };
+  // The object exists, or the namespace is terminating.
+  const create = (making: Promise<unknown>) => making.catch(ignoring(isAlreadyExists, isNotFound, isForbidden));
   const controller = createController({
     name: "namespace objects controller",
     reconcile: async (namespace) => {

@@ -3,7 +3,7 @@
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import { isConflict, isNotFound } from "#api/meta/status.ts";
+import { isConflict, isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -49,7 +49,8 @@ class PodCollector implements Runnable {
   }
 
   async #check(signal: AbortSignal): Promise<void> {
-    const { pods, nodes } = this.#options.informers;
+    const { client, informers } = this.#options;
+    const { pods, nodes } = informers;
     const stranded = new Map<string, Pod[]>();
     for (const pod of pods.lister.list()) {
       const { nodeName } = pod.spec;
@@ -57,22 +58,12 @@ class PodCollector implements Runnable {
     }
     this.#missing = new Map([...stranded.keys()].map((node) => [node, (this.#missing.get(node) ?? 0) + 1]));
     for (const [node, its] of stranded) {
-      if ((this.#missing.get(node) ?? 0) < CHECKS || (await this.#exists(node))) continue;
+      if ((this.#missing.get(node) ?? 0) < CHECKS || (await unlessNotFound(client.get(NODES, "", node)))) continue;
       for (const pod of its) {
         if (signal.aborted) return;
         await this.#slice.breathe();
         await this.#end(pod);
       }
-    }
-  }
-
-  async #exists(node: string): Promise<boolean> {
-    try {
-      await this.#options.client.get(NODES, "", node);
-      return true;
-    } catch (error) {
-      if (isNotFound(error)) return false;
-      throw error;
     }
   }
 

@@ -8,7 +8,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { isConflict, isNotFound, isRejected } from "#api/meta/status.ts";
+import { isConflict, isNotFound, isRejected, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
@@ -172,11 +172,7 @@ class Scheduler implements Runnable {
     const lastTransitionTime = reported?.status === "False" ? reported.lastTransitionTime : timeText(clock.now());
     const condition = { type: "PodScheduled", status: "False", reason: "Unschedulable", message, lastTransitionTime };
     const patch = { status: { conditions: [{ lastProbeTime: null, ...condition }] } };
-    try {
-      await client.patch(PODS, namespace, name, { type: "strategic", patch }, "status");
-    } catch (error) {
-      if (!isNotFound(error)) throw error;
-    }
+    await unlessNotFound(client.patch(PODS, namespace, name, { type: "strategic", patch }, "status"));
   }
 }
 

@@ -5,7 +5,7 @@ import { EVENTS } from "#api/core/resources.ts";
 import { GAME_EXITED, LATE_INITIAL_VALUE, PORT_TAKEN, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
 import { generatedName } from "#api/meta/names.ts";
 import { oneLine } from "#api/meta/printable.ts";
-import { isForbidden } from "#api/meta/status.ts";
+import { ignoring, isForbidden } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { OutageOptions } from "#operations/outage.ts";
 import { matchSuffix, UPDATE_LIST_WITH_SEATS } from "#rules/match/seats.ts";
@@ -87,11 +87,6 @@ export async function serverEvents(
   fields: string,
   signal?: AbortSignal,
 ): Promise<readonly Event[]> {
-  try {
-    const fieldSelector = `involvedObject.kind=GameServer,${fields}`;
-    return (await client.list(EVENTS, { namespace, fieldSelector, signal })).items;
-  } catch (error) {
-    if (isForbidden(error)) return [];
-    throw error;
-  }
+  const fieldSelector = `involvedObject.kind=GameServer,${fields}`;
+  return (await client.list(EVENTS, { namespace, fieldSelector, signal }).catch(ignoring(isForbidden)))?.items ?? [];
 }

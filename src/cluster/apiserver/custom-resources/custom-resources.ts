@@ -1,7 +1,7 @@
 /** Serves each CustomResourceDefinition's resources from its commit until its removal. */
 import type { JsonObject } from "#api/meta/json.ts";
 import { apiVersionOf } from "#api/meta/object.ts";
-import { isNotFound, statusError } from "#api/meta/status.ts";
+import { ignoring, isNotFound, statusError } from "#api/meta/status.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { type Objects, RevisionExpired, type StoredObject } from "../../store/objects.ts";
 import { CLEANUP_FINALIZER, DEFINITIONS } from "../builtins/definitions.ts";
@@ -89,9 +89,7 @@ export class CustomResources {
         const finalizers = (metaOf(current.object).finalizers ?? []).filter((each) => each !== CLEANUP_FINALIZER);
         return finalizers.length === 0 ? "delete" : withMeta(current.object, { finalizers });
       })
-      .catch((error: unknown) => {
-        if (!isNotFound(error)) throw error;
-      });
+      .catch(ignoring(isNotFound));
   }
 }
 

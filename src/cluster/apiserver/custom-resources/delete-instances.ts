@@ -1,4 +1,4 @@
-import { isNotFound } from "#api/meta/status.ts";
+import { ignoring, isNotFound } from "#api/meta/status.ts";
 import { RevisionExpired } from "../../store/objects.ts";
 import { metaOf } from "../resources/object-fields.ts";
 import { type ServedResource, shown } from "../resources/served-resource.ts";
@@ -43,9 +43,7 @@ async function remove(writing: Writing, resource: ServedResource, meta: ReturnTy
     dryRun: false,
     user: SERVER,
     warnings: new Set(),
-  }).catch((error: unknown) => {
-    if (!isNotFound(error)) throw error;
-  });
+  }).catch(ignoring(isNotFound));
 }
 
 async function firstOf(changes: AsyncIterable<unknown>): Promise<void> {
