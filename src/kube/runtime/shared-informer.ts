@@ -3,6 +3,7 @@ import { isExpired, isThrottled } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CacheMetrics } from "#runtime/metrics.ts";
+import { unlessAborted } from "#runtime/runnable.ts";
 import { describeApiFailure } from "../api-failure.ts";
 import { Backoff } from "../backoff.ts";
 import type { Reader } from "../client.ts";
@@ -46,13 +47,7 @@ export async function waitForSync(
   signal: AbortSignal,
 ): Promise<void> {
   signal.throwIfAborted();
-  await new Promise<void>((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    Promise.all(informers.map((informer) => informer.ready()))
-      .then(() => resolve(), reject)
-      .finally(() => signal.removeEventListener("abort", abort));
-  });
+  await unlessAborted(Promise.all(informers.map((informer) => informer.ready())), signal);
 }
 
 /** A cache change to deliver to handlers. */

@@ -1,5 +1,7 @@
 /** Stops a process from writing once it can no longer be sure that it leads. */
+
 import type { Clock } from "#runtime/clock.ts";
+import { unlessAborted } from "#runtime/runnable.ts";
 import type { Transport } from "../transport/transport.ts";
 
 /** The lease was not renewed in time or was taken over. The leader must stop, and can compete again after a restart. */
@@ -87,10 +89,5 @@ export function fencedTransport(transport: Transport, fence: WriteFence): Transp
 
 /** Settles with `work`, but rejects as soon as the fence is revoked, so that a deposed leader exits without draining. */
 export function untilDeposed(fence: WriteFence | undefined, work: Promise<void>): Promise<void> {
-  if (!fence) return work;
-  return new Promise((resolve, reject) => {
-    work.then(resolve, reject);
-    fence.lost.throwIfAborted();
-    fence.lost.addEventListener("abort", () => reject(fence.lost.reason), { once: true });
-  });
+  return fence ? unlessAborted(work, fence.lost) : work;
 }

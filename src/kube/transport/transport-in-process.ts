@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { ApiHandler, ApiResponse, UserInfo, WatchResponse } from "#api/meta/exchange.ts";
 import { parseJson } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
+import { unlessAborted } from "#runtime/runnable.ts";
 import { responseError } from "./response-error.ts";
 import { type Transport, TransportError, type TransportRequest } from "./transport.ts";
 import { wireValue } from "./wire-value.ts";
@@ -83,21 +84,10 @@ async function* watchEvents(response: WatchResponse, signal?: AbortSignal): Asyn
   }
 }
 
-/** Settles as `promise` does, or rejects with the signal's reason if that aborts first. */
-function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
-}
-
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }
 
 async function textOf(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of body instanceof Uint8Array ? [body] : body) chunks.push(chunk);
-  return Buffer.concat(chunks).toString("utf8");
+  return Buffer.concat(body instanceof Uint8Array ? [body] : await Array.fromAsync(body)).toString("utf8");
 }
