@@ -1,11 +1,12 @@
 /** Warnings for a game whose players share one server, which a release treats like any other. */
+
 import { FLEET_LABEL, GAMESERVERSET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Applied } from "#operations/apply.ts";
-import { namespaceFlag } from "#operations/hints.ts";
 
 const runsOneGame = ({ spec }: Fleet): boolean => spec.replicas === 1 && spec.strategy?.type === "Recreate";
 

@@ -55,9 +55,6 @@ function sudoPrefix({ SUDO_COMMAND = "", SUDO_USER, USER }: Environment, script:
   return isThisCommand && USER && USER !== SUDO_USER ? `sudo -u ${shellWord(USER)} ` : "";
 }
 
-/** With a leading space; empty for the default namespace. */
-export const namespaceFlag = (namespace: string): string => (namespace === "default" ? "" : ` -n ${namespace}`);
-
 /** Quotes text if a shell would not read it as one literal word. */
 export function shellWord(text: string): string {
   // Double quotes work in both cmd.exe and PowerShell.

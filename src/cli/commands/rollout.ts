@@ -2,9 +2,9 @@ import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
-import { namespaceFlag } from "#operations/hints.ts";
 import {
   findRevision,
   listRevisions,

@@ -4,6 +4,7 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { timeText } from "#api/meta/time.ts";
+import { counted } from "#api/meta/wording.ts";
 import { isDown } from "#diagnosis/allocations/decide-request-cause.ts";
 import { listObjects } from "#diagnosis/allocations/snapshot.ts";
 import { runChecks } from "#diagnosis/checks.ts";
@@ -90,7 +91,7 @@ async function asked(agent: AgentPort): Promise<{
 
 function games(pids: readonly number[]): string {
   const processes = pids.length === 0 ? "" : ` (${pids.length === 1 ? "process" : "processes"} ${pids.join(", ")})`;
-  return `${pids.length} game ${pids.length === 1 ? "server" : "servers"}${processes}`;
+  return counted(pids.length, "game server") + processes;
 }
 
 const agentState = (agent: AgentIdentity | undefined, hangs: boolean): { state: string; pid?: number } =>

@@ -1,12 +1,13 @@
 /** The output of one match, on either kind of cluster. */
+
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import type { FoundMatch } from "#diagnosis/ends/find-match.ts";
 import type { MatchOutput } from "#diagnosis/explain/explain-match.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES, sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
-import { namespaceFlag } from "#operations/hints.ts";
 import { openLog } from "#operations/logs.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { printBlock, splitBlocks } from "../logs/print-lines.ts";

@@ -1,11 +1,13 @@
 /** Adds what the records say to the error for a match that the match service has forgotten. */
+
 import { oneLine } from "#api/meta/printable.ts";
 import { StatusError } from "#api/meta/status.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import { describeCause } from "#diagnosis/ends/describe-end.ts";
 import { lastRecordOf, type MatchName } from "#diagnosis/ends/find-match.ts";
 import type { Source } from "#diagnosis/source.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
-import { namespaceFlag, shellWord } from "#operations/hints.ts";
+import { shellWord } from "#operations/hints.ts";
 
 /** It stays an error, because a later match with the ID may have completed. */
 export async function withRecordedEnd(source: Source, name: MatchName, error: unknown): Promise<unknown> {

@@ -1,4 +1,5 @@
 /** Runs the checks on a snapshot, and formats the result for people. */
+import { counted } from "#api/meta/wording.ts";
 import { explainError } from "#runtime/explain-error.ts";
 import { oneLine } from "../output.ts";
 import { checkSyncOptions } from "./check-argo-cd.ts";
@@ -76,17 +77,15 @@ export function buildReport(snapshot: Snapshot, now: number): Report {
   };
 }
 
-const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
-
 export function reportText({ result, namespace, release, checks }: Report, server: string): string {
   const helm = release ? `, Helm release ${release.name}, revision ${release.revision}, chart ${release.chart}` : "";
   const findings = checks.flatMap((check) => check.findings);
   const blockers = findings.filter(isBlocker).length;
   const incomplete = checks.filter(({ notChecked }) => notChecked.length > 0).length;
   const totals = [
-    count(blockers, "blocker"),
-    count(findings.length - blockers, "warning"),
-    ...(incomplete > 0 ? [count(incomplete, "incomplete check")] : []),
+    counted(blockers, "blocker"),
+    counted(findings.length - blockers, "warning"),
+    ...(incomplete > 0 ? [counted(incomplete, "incomplete check")] : []),
   ];
   const verdict = { ready: "Ready to switch", blocked: "Not ready to switch", incomplete: "Not fully checked" }[result];
   return [
@@ -100,7 +99,7 @@ export function reportText({ result, namespace, release, checks }: Report, serve
 
 function checkLines({ name, findings, notChecked }: CheckResult): string[] {
   const status = [
-    ...(findings.length > 0 ? [count(findings.length, "finding")] : []),
+    ...(findings.length > 0 ? [counted(findings.length, "finding")] : []),
     ...(notChecked.length > 0 ? ["incomplete"] : []),
   ];
   const hidden = findings.length - MAX_PRINTED_FINDINGS;

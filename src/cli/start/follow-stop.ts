@@ -1,5 +1,6 @@
 /** Shows which game servers a stopping cluster waits for, and which did not stop cleanly. `start` and `stop` share it. */
 
+import { counted, listed } from "#api/meta/wording.ts";
 import type { AgentContainer } from "#local/agent.ts";
 import { failedStops, orphanedGames } from "#local/orphaned-games.ts";
 import { signalOf } from "#rules/endings/game-exit.ts";
@@ -89,6 +90,5 @@ const nameOf = ({ namespace, pod }: Server): string => (namespace === "default" 
 /** For example, "2 game servers (a, b)". */
 function describeServers(servers: readonly Server[]): string {
   const names = [...new Set(servers.map(nameOf))].sort();
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : "";
-  return `${names.length} game ${names.length === 1 ? "server" : "servers"} (${names.slice(0, MAX_NAMES).join(", ")}${more})`;
+  return `${counted(names.length, "game server")} (${listed(names, MAX_NAMES)})`;
 }

@@ -7,6 +7,8 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { barringTaint, nodeMatches } from "#api/core/node-affinity.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
+import { objectKey } from "#api/meta/object.ts";
+import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { diagnoseFleet, lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
@@ -51,15 +53,6 @@ export interface Symptom {
   readonly ongoing: boolean;
 }
 
-const MAX_NAMED = 3;
-
-export const counted = (count: number, one: string): string => `${count} ${one}${count === 1 ? "" : "s"}`;
-
-export const inNamespace = (namespace = "default"): string => (namespace === "default" ? "" : ` -n ${namespace}`);
-
-export const listed = (names: readonly string[]): string =>
-  names.slice(0, MAX_NAMED).join(", ") + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "");
-
 /** What keeps the fleet from having Ready servers, whatever the demand. Undefined if nothing does. */
 export const decideObstacle = (facts: FleetFacts, hosts: Hosts): Finding | undefined =>
   deletion(facts) ??
@@ -69,15 +62,14 @@ export const decideObstacle = (facts: FleetFacts, hosts: Hosts): Finding | undef
   autoscalerLimit(facts);
 
 const nameOf = ({ metadata }: Node | Fleet | FleetAutoscaler): string => metadata.name ?? "";
-const subjectOf = ({ metadata }: Fleet): string => `${metadata.namespace}/${metadata.name}`;
 const argumentsOf = (object: Fleet | FleetAutoscaler): string =>
-  nameOf(object) + inNamespace(object.metadata.namespace);
+  nameOf(object) + namespaceFlag(object.metadata.namespace);
 
 function deletion({ fleet, autoscaler, inUse }: FleetFacts): Finding | undefined {
   if (autoscaler || !isBeingDrained(fleet)) return undefined;
   return {
     reason: "Drain",
-    subject: subjectOf(fleet),
+    subject: objectKey(fleet),
     message: `Fleet ${nameOf(fleet)} is being deleted with --drain, and takes no new matches. It has ${counted(inUse, "server")} in use.`,
     advice: "To keep the fleet, apply its manifests again. To finish the deletion",
     command: `delete fleet ${argumentsOf(fleet)} --drain`,
@@ -119,7 +111,7 @@ function lostNodes(
 
 const onlyShortLived = (fleet: Fleet, nodes: string): Finding => ({
   reason: "Drain",
-  subject: subjectOf(fleet),
+  subject: objectKey(fleet),
   message: `The Ready servers of fleet ${nameOf(fleet)} are on ${nodes}. Requests that can wait or try another cluster skip these servers.`,
   advice: "Let the fleet grow on other nodes. To see the nodes",
   command: "get nodes",
@@ -166,7 +158,7 @@ function failedStarts(facts: FleetFacts, { nodes, isLocal }: Hosts): Finding | u
   const diagnosis = diagnoseFleet(fleet, sets);
   if (!diagnosis || diagnosis.hasWorkingSet || inUse >= (fleet.spec.replicas ?? 0)) return undefined;
   const { set, problem } = diagnosis;
-  const [name, subject, gist] = [nameOf(fleet), subjectOf(fleet), problem.detail.replace(/\.$/, "")];
+  const [name, subject, gist] = [nameOf(fleet), objectKey(fleet), problem.detail.replace(/\.$/, "")];
   if (problem.reason === "ServersUnschedulable") {
     const leaving = nodes.filter((node) => nodeDeparture(node)).map(nameOf);
     const draining = leaving.length > 0 ? ` Draining: ${listed(leaving)}.` : "";
@@ -222,7 +214,7 @@ const runsOneGame = ({ spec }: Fleet, maxReplicas: number): boolean =>
 const oneGameAdvice = ({ metadata }: Fleet): Pick<Finding, "advice" | "command"> => ({
   advice:
     "It runs one game at a time, and a second server could overwrite that game's save. To let players share a world, name it in every request from the first one on, as with allocate --world NAME. If its match began without one, send players to its address, or wait for it to end. To see the address",
-  command: `get gameservers -l ${FLEET_LABEL}=${metadata.name}${inNamespace(metadata.namespace)}`,
+  command: `get gameservers -l ${FLEET_LABEL}=${metadata.name}${namespaceFlag(metadata.namespace)}`,
 });
 
 export function autoscalerLimit({
@@ -232,7 +224,7 @@ export function autoscalerLimit({
 }: Pick<FleetFacts, "fleet" | "autoscaler" | "inUse">): Finding | undefined {
   if (!autoscaler) return undefined;
   const { status, spec } = autoscaler;
-  const [name, subject, size] = [nameOf(fleet), subjectOf(fleet), fleet.spec.replicas ?? 0];
+  const [name, subject, size] = [nameOf(fleet), objectKey(fleet), fleet.spec.replicas ?? 0];
   const describe = `describe fleetautoscaler ${argumentsOf(autoscaler)}`;
   const able = conditionOf(status?.conditions, "AbleToScale");
   if (able?.status === "False" && inUse >= size)
@@ -271,7 +263,7 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
     size + inUse === 0
       ? "is scaled to zero"
       : `${ready > 0 ? `ran out of Ready servers. It now has ${ready} Ready,` : "has no Ready server:"} ${inUse} in use and ${starting} starting`;
-  const finding = { reason: "EmptyBuffer", subject: subjectOf(fleet), message: `Fleet ${name} ${state}.` } as const;
+  const finding = { reason: "EmptyBuffer", subject: objectKey(fleet), message: `Fleet ${name} ${state}.` } as const;
   const predecessor = conditionOf(fleet.status?.conditions, "WaitingForExit");
   if (predecessor && inUse + ready === 0)
     return {

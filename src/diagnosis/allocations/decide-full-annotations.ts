@@ -1,8 +1,10 @@
 /** Servers whose annotations leave no room for those of another request. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
 import { fullServerIn } from "#rules/allocation/full-annotations.ts";
-import { counted, type Finding, type FleetFacts, inNamespace, listed } from "./decide-fleet-cause.ts";
+import { type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
 import type { Requests } from "./decide-requests.ts";
 
 const NEARLY_FULL_BYTES = 0.9 * ANNOTATIONS_MAX_BYTES;
@@ -16,7 +18,9 @@ const finding = (subject: string, message: string, server: GameServer | undefine
   subject,
   message,
   advice: server ? `${ADVICE}. To see them` : ADVICE,
-  ...(server && { command: `get gameserver ${server.metadata.name}${inNamespace(server.metadata.namespace)} -o yaml` }),
+  ...(server && {
+    command: `get gameserver ${server.metadata.name}${namespaceFlag(server.metadata.namespace)} -o yaml`,
+  }),
 });
 
 /** For requests whose update the API server rejected. */

@@ -1,7 +1,7 @@
 /** The first line of `stadion status`. It gives the present state first, and then the counts. */
+import { counted, listed } from "#api/meta/wording.ts";
 import type { AllocationStatus, Cause, RequestTotals } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
-import { counted, listed } from "./decide-fleet-cause.ts";
 import type { FailedMatches, MatchCounts } from "./decide-match-cause.ts";
 import { NOTABLE_SHARE } from "./decide-notable.ts";
 
@@ -32,7 +32,7 @@ export function decideHeadline(evidence: Evidence): Headline {
     const earlier = evidence.matches.reduce((total, { notable }) => total + (notable?.failed ?? 0), 0);
     const what = areAttempts(evidence.matches)
       ? `${counted(earlier, "attempt")} at a match`
-      : `${earlier} ${earlier === 1 ? "match" : "matches"}`;
+      : counted(earlier, "match", "matches");
     const note = earlier > 0 ? ` ${what} failed earlier.` : "";
     return { ...calls, summary: calls.summary + note };
   }

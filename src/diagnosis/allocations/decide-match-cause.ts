@@ -6,10 +6,11 @@ import { failureLine } from "#api/core/pod-failure.ts";
 import { END_REASONS, type EndReason, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
 import { memberOf } from "#api/meta/json.ts";
+import { counted, namespaceFlag } from "#api/meta/wording.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
 import { nodeToBlame } from "./decide-bad-nodes.ts";
-import { badNodeFinding, counted, type Finding, type FleetFacts, inNamespace } from "./decide-fleet-cause.ts";
+import { badNodeFinding, type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
 
 export interface MatchCounts {
   readonly failed: number;
@@ -192,7 +193,7 @@ function describe(
   const isOneBuild = outcome === "Failed" && revision && endings.every((each) => each.revision === revision);
   const where = isOneBuild && !part ? `,${failed > 1 ? " all" : ""} on ${build}` : "";
   const line = failureLine(main.find(({ output }) => output)?.output ?? "");
-  const why = `why ${fleet || gameServerName}${inNamespace(namespace)}`;
+  const why = `why ${fleet || gameServerName}${namespaceFlag(namespace)}`;
   const owner = fleet ? `fleet ${fleet}` : `namespace ${namespace}`;
   const subject = `${namespace}/${fleet}`;
   const share = hasFailedLoad(endings)
@@ -223,7 +224,7 @@ function describe(
     ? found(
         cause,
         `${check}If the release of revision ${facts.fleet.status?.rollout?.revision} caused this, undo it`,
-        `rollout undo ${fleet}${inNamespace(namespace)}`,
+        `rollout undo ${fleet}${namespaceFlag(namespace)}`,
       )
     : found(cause, `${check}To see how they ended`);
 }

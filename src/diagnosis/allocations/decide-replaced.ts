@@ -1,8 +1,10 @@
 /** Servers whose matches have all been replaced. A caller's report may be wrong, so nothing ends them. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { listed, namespaceFlag } from "#api/meta/wording.ts";
 import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { isInMatch } from "#rules/match/read.ts";
-import { autoscalerLimit, type Finding, type FleetFacts, inNamespace, listed } from "./decide-fleet-cause.ts";
+import { autoscalerLimit, type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
 
 export interface ReplacedServers extends Required<Pick<Finding, "message" | "advice" | "command">> {
   readonly names: readonly string[];
@@ -23,7 +25,7 @@ export function describeReplaced(servers: readonly GameServer[]): ReplacedServer
     isCause: false,
     message: `${subject} still Allocated, but backfills skip ${it}, because a caller reported ${it} as lost with replaces or excludeServers.`,
     advice: `Check whether anyone still plays there: deleting a server ends its game and disconnects its players. To delete ${names.length === 1 ? "it" : "one"}, and make room for a new server`,
-    command: `delete gameserver ${names[0]}${inNamespace(replaced[0]?.metadata.namespace)}`,
+    command: `delete gameserver ${names[0]}${namespaceFlag(replaced[0]?.metadata.namespace)}`,
   };
 }
 

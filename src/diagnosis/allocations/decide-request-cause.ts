@@ -1,6 +1,8 @@
 /** Why a group of requests got no server. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { listed, namespaceFlag } from "#api/meta/wording.ts";
 import type { ClusterState } from "#api/multicluster/health-report.ts";
 import { SUSPECTED_PARAMETERS } from "#rules/allocation/parameters.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
@@ -11,8 +13,6 @@ import {
   type Finding,
   type FleetFacts,
   type Hosts,
-  inNamespace,
-  listed,
 } from "./decide-fleet-cause.ts";
 import { fullAnnotationsCause } from "./decide-full-annotations.ts";
 import { loadAdviceFor } from "./decide-match-cause.ts";
@@ -126,7 +126,7 @@ function causeOf(requests: Requests, facts: FleetFacts | undefined, place: Place
       subject: namespace,
       message: "No cluster that the requests could use had a server.",
       advice: "Run the status command on each cluster, and check the requests' latency limit. To list the clusters",
-      command: `get clusters${inNamespace(namespace)}`,
+      command: `get clusters${namespaceFlag(namespace)}`,
     };
   return facts ? withFleet(requests, facts, place, obstacle) : withoutFleet(requests, place);
 }
@@ -162,7 +162,7 @@ function removedParameters({ fleet, servers, allocatable }: FleetFacts): Finding
     subject: `${namespace}/${name}`,
     message: `Fleet ${name} has Ready servers, but they no longer take the launch parameter ${removed.join(" or ")}.`,
     advice: "If the requests set it, remove it from them or declare it again. To see the revisions",
-    command: `rollout history ${name}${inNamespace(namespace)}`,
+    command: `rollout history ${name}${namespaceFlag(namespace)}`,
   };
 }
 
@@ -191,7 +191,7 @@ export function regionDown(regions: readonly Region[]): Finding | undefined {
     subject: first.namespace,
     message: `${subject}${first.lastError ? `: ${first.lastError.replace(/\.$/, "")}` : ""}.`,
     advice: `${fix}, or add servers in another region. To see every cluster`,
-    command: `get clusters${inNamespace(first.namespace)}`,
+    command: `get clusters${namespaceFlag(first.namespace)}`,
   };
 }
 
@@ -207,7 +207,7 @@ function withoutFleet(requests: Requests, place: Place): Finding | undefined {
     subject: namespace,
     message: "The requests select servers that have no fleet, and none was Ready.",
     advice: "Create more, or use a fleet. To see them",
-    command: `get gameservers${inNamespace(namespace)}`,
+    command: `get gameservers${namespaceFlag(namespace)}`,
   };
 }
 
@@ -227,13 +227,13 @@ function noMatch({ namespace, fleet, selectors = [] }: Requests, { fleets, serve
       ...finding,
       message: `Namespace ${namespace} has no fleet ${fleet}.${names.length > 0 ? ` It has ${listed(names)}.` : ""}`,
       advice: "Correct the name in the request, or create the fleet. To see the fleets",
-      command: `get fleets${inNamespace(namespace)}`,
+      command: `get fleets${namespaceFlag(namespace)}`,
     };
   return {
     ...finding,
     message: `No server in namespace ${namespace} meets the conditions ${selectors.map(describeSelector).join(" or ")}.`,
     advice: "Correct the selector or the fleet's template. To see which condition fails",
-    command: `allocate -f REQUEST.yaml --dry-run${inNamespace(namespace)}`,
+    command: `allocate -f REQUEST.yaml --dry-run${namespaceFlag(namespace)}`,
   };
 }
 

@@ -1,7 +1,9 @@
 /** What may cost players their matches, although it need not do so now. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ExpiringCredential } from "#api/allocation/coordination.ts";
-import { counted, type Finding, type FleetFacts, inNamespace, listed } from "./decide-fleet-cause.ts";
+import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
+import { type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
 import type { Requests } from "./decide-requests.ts";
 
 const HOUR_MS = 3_600_000;
@@ -64,6 +66,6 @@ export function listsFull({ fleet: { metadata }, allocatable }: FleetFacts): Fin
     subject: `${metadata.namespace}/${metadata.name}`,
     message: `In fleet ${metadata.name}, the list ${lists} is still full on ${counted(full.length, "Ready server")}, so no request gets a seat there: ${listed(names)}.`,
     advice: "Have the game empty its lists before it calls Ready(). To replace such a server",
-    command: `delete gameserver ${names[0]}${inNamespace(metadata.namespace)}`,
+    command: `delete gameserver ${names[0]}${namespaceFlag(metadata.namespace)}`,
   };
 }

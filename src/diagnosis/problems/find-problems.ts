@@ -1,4 +1,5 @@
 /** Finds what needs attention. It uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
+
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
@@ -7,7 +8,7 @@ import type { Pod } from "#api/core/pod.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
-import { namespaceFlag } from "#operations/hints.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import type { CauseReason } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { outcomeOf } from "#rules/endings/match-outcome.ts";
