@@ -5,7 +5,7 @@ import { DEFAULT_HOLD_SECONDS, DEFAULT_SEAT_LIST, MAX_HOLD_SECONDS } from "#api/
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
 import { withSeats } from "#operations/seats.ts";
-import { nonEmpty, seconds } from "./arguments.ts";
+import { notEmpty, seconds } from "./arguments.ts";
 
 export interface SeatFlags {
   readonly seat?: readonly string[];
@@ -17,11 +17,11 @@ export interface SeatFlags {
 
 export const seatOption = (): Option =>
   new Option("--seat <value>", "hold a seat for this player or ticket; can be repeated, and all must fit").argParser(
-    (text: string, before: readonly string[] = []) => [...before, nonEmpty(text)],
+    (text: string, before: readonly string[] = []) => [...before, notEmpty(text)],
   );
 
 export const seatListOption = (): Option =>
-  new Option("--seat-list <name>", `the list that has the seats; ${DEFAULT_SEAT_LIST} by default`).argParser(nonEmpty);
+  new Option("--seat-list <name>", `the list that has the seats; ${DEFAULT_SEAT_LIST} by default`).argParser(notEmpty);
 
 export const holdOption = (): Option =>
   new Option(

@@ -34,7 +34,7 @@ export const seconds =
     throw new InvalidArgumentError(`It must be a duration of whole seconds from 0s to ${max}s, such as 20 or 20s.`);
   };
 
-export function nonEmpty(text: string): string {
+export function notEmpty(text: string): string {
   if (text === "") throw new InvalidArgumentError("It must not be empty.");
   return text;
 }
@@ -109,11 +109,6 @@ export function imageName(text: string): string {
   return text;
 }
 
-export function notEmpty(text: string): string {
-  if (text === "") throw new RangeError("It must not be empty.");
-  return text;
-}
-
 /** For an option that may be given several times. */
 export const collected = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
 
@@ -153,3 +148,12 @@ export function withoutKind(word: string, kinds: readonly string[]): string {
   const slash = word.indexOf("/");
   return slash >= 0 && kinds.includes(word.slice(0, slash)) ? word.slice(slash + 1) : word;
 }
+
+/** Parses with `parse`, and limits the value to a range whose ends are written in the same way. */
+export const within =
+  (parse: (text: string) => number, least: string, most: string) =>
+  (text: string): number => {
+    const value = parse(text);
+    if (value >= parse(least) && value <= parse(most)) return value;
+    throw new InvalidArgumentError(`It must be from ${least} to ${most}.`);
+  };

@@ -50,7 +50,7 @@ export function addGameOptions(
     .option(
       "--copy <folder>",
       "keep this build for rollbacks, and start each server in its own copy, which is deleted with the server",
-      readableBy(notEmpty),
+      notEmpty,
     )
     .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
     .option(

@@ -3,7 +3,7 @@ import type { AgentPort } from "#local/agent.ts";
 import type { Installation } from "#local/installation.ts";
 import { StadionError } from "#operations/errors.ts";
 import { programName } from "#operations/hints.ts";
-import { notEmpty, readableBy } from "./arguments.ts";
+import { notEmpty } from "./arguments.ts";
 import type { ClusterFlags } from "./kubernetes-cluster.ts";
 import type { Terminal } from "./output.ts";
 import { type DivertSignals, Session } from "./session.ts";
@@ -111,18 +111,9 @@ export async function createProgram(options: ProgramOptions, words: readonly str
   const program = new Command("stadion")
     .description("run and manage dedicated game servers, on this machine or on Kubernetes")
     .version(installation.version)
-    .option(
-      "--data-dir <folder>",
-      "the local cluster's data folder (env: STADION_DATA_DIR)",
-      readableBy(notEmpty),
-      defaultDataDir,
-    )
-    .option(
-      "--kubeconfig <file>",
-      "use the Kubernetes cluster in this file instead of the local one",
-      readableBy(notEmpty),
-    )
-    .option("--context <name>", "use this context of --kubeconfig, KUBECONFIG or ~/.kube/config", readableBy(notEmpty))
+    .option("--data-dir <folder>", "the local cluster's data folder (env: STADION_DATA_DIR)", notEmpty, defaultDataDir)
+    .option("--kubeconfig <file>", "use the Kubernetes cluster in this file instead of the local one", notEmpty)
+    .option("--context <name>", "use this context of --kubeconfig, KUBECONFIG or ~/.kube/config", notEmpty)
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError("(use --help for usage)")
     .configureOutput({

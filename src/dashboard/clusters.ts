@@ -1,9 +1,10 @@
 /** The clusters that allocation policies name, including the one that the dashboard shows. */
+import { parseTime } from "#api/meta/time.ts";
 import { clusterNameOf, endpointsOf } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { summarizeClusters } from "#operations/clusters.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import type { ClusterRow, Page } from "./protocol.ts";
-import { paginate, shorten, timeOf } from "./summaries.ts";
+import { paginate, shorten } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 export const MAX_CLUSTERS = 20;
@@ -16,7 +17,7 @@ export function clusterRows({ cache, query: { namespace }, now }: ViewContext): 
       cluster: shorten(cluster),
       isOwn: endpoints.length === 0,
       lastError: more.lastError && shorten(more.lastError),
-      lastErrorTime: timeOf(more.lastErrorTime),
+      lastErrorTime: parseTime(more.lastErrorTime),
     }),
   );
   const isSkipped = ({ state }: ClusterRow): number => Number(state === "Down" || state === "Misconfigured");

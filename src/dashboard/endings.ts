@@ -1,10 +1,12 @@
 /** What the pages show of ended servers. */
+
 import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { lastLineOf, summarize } from "#diagnosis/ends/describe-end.ts";
 import type { ServerEnd } from "#diagnosis/ends/observed-ends.ts";
 import { hasServerFailed } from "#diagnosis/ends/observed-servers.ts";
 import type { Ending, Ref } from "./protocol.ts";
-import { shorten, timeOf } from "./summaries.ts";
+import { shorten } from "./summaries.ts";
 
 const MAX_OUTPUT_LENGTH = 16 * 1024;
 const FAILED_MATCH_MS = 24 * 3_600_000;
@@ -30,12 +32,12 @@ export function endedServer({ namespace, ending, match, isFailedMatch, observed,
     node: ending.nodeName,
     labels: observed?.server.metadata.labels ?? { ...ending.labels, ...(fleetName && { [FLEET_LABEL]: fleetName }) },
     ending: {
-      time: timeOf(match?.endedAt ?? ending.endedAt) ?? 0,
+      time: parseTime(match?.endedAt ?? ending.endedAt) ?? 0,
       isExact: match?.endedAtExact === true,
       failed,
       inMatch: ending.inMatch,
       isFailedMatch,
-      matchStart: timeOf(ending.matchStartedAt),
+      matchStart: parseTime(ending.matchStartedAt),
       reason: shorten(ending.reason),
       summary: shorten(summarize(ending)),
       detail: failed && message ? shorten(message) : undefined,

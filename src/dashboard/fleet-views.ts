@@ -9,6 +9,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
+import { parseTime } from "#api/meta/time.ts";
 import type { Diagnosis } from "#diagnosis/diagnose.ts";
 import { conditionWith } from "#diagnosis/problems/find-problems.ts";
 import { describeUnchecked, fleetKeyOf } from "#diagnosis/problems/problem.ts";
@@ -258,7 +259,7 @@ function summarizeAutoscaler(
     policy: status?.lastAppliedPolicy || policy.type,
     desired: status?.ableToScale ? status.desiredReplicas : undefined,
     reasons: [...new Set(reasons)],
-    lastScaled: Date.parse(status?.lastScaleTime ?? "") || undefined,
+    lastScaled: parseTime(status?.lastScaleTime),
     lastChange: events.find(({ reason }) => reason === "AutoScalingFleet")?.message,
   };
 }

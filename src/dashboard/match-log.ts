@@ -3,6 +3,7 @@
 import { text } from "node:stream/consumers";
 import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { openLog } from "#operations/logs.ts";
 import { explain } from "./errors.ts";
 import type { MatchLog, MatchRow } from "./match-protocol.ts";
@@ -10,7 +11,6 @@ import { findMatchRow } from "./match-views.ts";
 import type { Backend } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
 import { newestNamed } from "./server-views.ts";
-import { timeOf } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
 
 export async function readMatchLog(backend: Backend, body: JsonObject, signal: AbortSignal): Promise<MatchLog> {
@@ -22,7 +22,7 @@ export async function readMatchLog(backend: Backend, body: JsonObject, signal: A
     return { text: (await Array.fromAsync(backend.matchLog(match, MAX_LOG_LINES, signal))).join("\n") };
   } catch (error) {
     const { ending } = cache.ends.serverEnd(match.server.uid) ?? {};
-    const isLast = !!ending?.inMatch && timeOf(ending.matchStartedAt) === match.startedAt;
+    const isLast = !!ending?.inMatch && parseTime(ending.matchStartedAt) === match.startedAt;
     const lastLines = (isLast && (ending.onlyMatch || !match.matchId) && ending.output) || "";
     if (match.matchId) {
       const rest = lastLines ? "Its record has these last lines." : "Its server's page may have more.";

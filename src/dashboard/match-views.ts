@@ -1,5 +1,7 @@
 /** The list of running and recently ended matches. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { type KnownMatch, knownMatch } from "#diagnosis/ends/observed-matches.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
@@ -9,7 +11,7 @@ import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import type { MatchesView, MatchRow } from "./match-protocol.ts";
 import type { Ref, View } from "./protocol.ts";
-import { paginate, shorten, timeOf } from "./summaries.ts";
+import { paginate, shorten } from "./summaries.ts";
 import { matchesSearch, type ViewContext } from "./view-query.ts";
 
 interface Entry {
@@ -95,7 +97,7 @@ const endedEntries = (cache: ClusterCache, namespace: string): Entry[] =>
       state: shorten(end.outcome ?? "Ended"),
       phase: hasFailed ? "Failed" : "Stopping",
       detail: shorten(summary),
-      endedAt: timeOf(end.endedAt) ?? 0,
+      endedAt: parseTime(end.endedAt) ?? 0,
       endedAtExact: end.endedAtExact,
       stopResult: end.stopResult,
       canEnd: false,

@@ -4,6 +4,7 @@ import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { fallbackRevision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
@@ -13,7 +14,7 @@ import type { EndedServer, EndingGroup } from "./endings.ts";
 import { namesInLabels, namesOf, shortNames } from "./match-names.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
-import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf, timeOf } from "./summaries.ts";
+import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 /** Returns a function that is valid for one frame. */
@@ -64,7 +65,7 @@ export function endedRow(ended: EndedServer): ServerRow {
   return {
     ...(observed
       ? basicRow(observed.server)
-      : { addresses: [], created: timeOf(record?.spec.createdAt), ...shortNames(namesInLabels(labels)) }),
+      : { addresses: [], created: parseTime(record?.spec.createdAt), ...shortNames(namesInLabels(labels)) }),
     namespace,
     name,
     uid,

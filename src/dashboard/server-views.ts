@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { serverProblems } from "#diagnosis/problems/find-problems.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
@@ -31,17 +32,7 @@ import {
 } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
 import { endedRow, groupRow, serverRows } from "./server-rows.ts";
-import {
-  addressesOf,
-  eventRows,
-  fleetLabelOf,
-  imageOf,
-  paginate,
-  phaseOf,
-  refOf,
-  stateOf,
-  timeOf,
-} from "./summaries.ts";
+import { addressesOf, eventRows, fleetLabelOf, imageOf, paginate, phaseOf, refOf, stateOf } from "./summaries.ts";
 import { matchesSearch, type ViewContext } from "./view-query.ts";
 
 const MAX_MATCHING_FLEETS = 10;
@@ -228,13 +219,13 @@ export function newestNamed(cache: ClusterCache, namespace: string, name: string
 /** A record has the times of only some steps. */
 function recordedTimeline(ended: EndedServer | undefined): Transition[] {
   const { createdAt, matchStartedAt, stateSeconds: { starting, ready } = {} } = ended?.record?.spec ?? {};
-  const created = timeOf(createdAt);
+  const created = parseTime(createdAt);
   const readyAt =
     created && starting !== undefined && ready !== undefined ? created + Math.round(starting * 1000) : undefined;
   const steps: Transition[] = [
     { state: "Starting", phase: "Starting", time: created },
     { state: "Ready", phase: "Ready", time: readyAt },
-    { state: "Allocated", phase: "Allocated", time: timeOf(matchStartedAt) },
+    { state: "Allocated", phase: "Allocated", time: parseTime(matchStartedAt) },
   ];
   return steps.filter(({ time }) => time !== undefined);
 }

@@ -2,6 +2,7 @@
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { joinHostPort } from "#api/agones/gameserver/address.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServer, GameServerSpec, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Event } from "#api/core/event.ts";
@@ -13,8 +14,6 @@ const MAX_TEXT_LENGTH = 500;
 
 export const shorten = (text: string): string =>
   text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
-
-export const timeOf = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
 
 /** Without `eligibilityOf`, no server is Unavailable. */
 export function phaseOf(server: GameServer, eligibilityOf?: EligibilityOf): Phase {
@@ -44,10 +43,7 @@ export const refOf = ({ metadata: { namespace = "", name = "", uid = "" } }: Kub
 
 export const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? "");
 
-export function imageOf({ container, template }: GameServerSpec): string {
-  const containers = template.spec?.containers ?? [];
-  return (containers.find(({ name }) => name === container) ?? containers[0])?.image ?? "";
-}
+export const imageOf = (spec: GameServerSpec): string => gameContainer(spec)?.image ?? "";
 
 export function addressesOf({
   address,

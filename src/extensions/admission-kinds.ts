@@ -1,4 +1,5 @@
 /** Defaulting and validation for each kind. */
+
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import { GROUP } from "#api/agones/constants.ts";
 import { defaultFleet, defaultGameServer } from "#api/agones/defaults.ts";
@@ -19,6 +20,7 @@ import type { AdmissionOperation, AdmissionRequest } from "#api/meta/admission.t
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { LAST_APPLIED } from "#api/meta/object.ts";
 import type { Client } from "#kube/client.ts";
 import { awaitExitWarnings } from "#rules/fleet/awaiting-exits.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
@@ -177,8 +179,7 @@ function updateGetsDefaults(fleet: Fleet, { options, oldObject }: Partial<Admiss
   return lastApplied(fleet) !== lastApplied(old) || !semanticEqual(rest(fleet), rest(old));
 }
 
-const lastApplied = ({ metadata }: Partial<Fleet>): string | undefined =>
-  metadata?.annotations?.["kubectl.kubernetes.io/last-applied-configuration"];
+const lastApplied = ({ metadata }: Partial<Fleet>): string | undefined => metadata?.annotations?.[LAST_APPLIED];
 
 /** Adds the rules for the node SDK server and for the runner to the kinds that describe game servers. */
 function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {

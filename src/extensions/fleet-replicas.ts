@@ -2,6 +2,7 @@
  * Protects the size that an autoscaler has given a Fleet. The CRD has no default for `spec.replicas`, because the API
  * server would apply that before admission, which could then not tell a removed field from a scale to zero.
  */
+
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -9,6 +10,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { AdmissionRequest, AdmissionResponse } from "#api/meta/admission.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import type { Reader } from "#kube/client.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 
 /** Well within the 10 seconds for which the API server waits for a webhook. */
 const LOOKUP_MS = 3000;
@@ -49,12 +51,11 @@ export async function withReplicas(
     return sized((await autoscalerOf(request, client)) ? stored : 0);
   } catch (error) {
     // Servers that stay cost less than players who are refused.
-    const reason = error instanceof Error ? error.message : String(error);
     return {
       ...sized(stored),
       warnings: [
         ...(response.warnings ?? []),
-        `spec.replicas stays at ${stored}: cannot look for an autoscaler: ${reason}`,
+        `spec.replicas stays at ${stored}: cannot look for an autoscaler: ${messageOf(error)}`,
       ],
     };
   }

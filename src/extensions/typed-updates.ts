@@ -7,6 +7,7 @@ import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.
 import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { asObject, isJsonObject, type JsonObject, type JsonValue, valueAt } from "#api/meta/json.ts";
+import { LAST_APPLIED } from "#api/meta/object.ts";
 import { withOwnersOf } from "./field-tracking.ts";
 import { ERASES_STATE } from "./replaced-servers.ts";
 
@@ -68,7 +69,7 @@ const SAFE_TO_REMOVE = new Set(["spec.lifetime", "spec.reuse"]);
 /** The API server and kubectl change these without being asked. */
 const BOOKKEEPING: readonly FieldPath[] = [
   ["metadata", "managedFields"],
-  ["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"],
+  ["metadata", "annotations", LAST_APPLIED],
 ];
 
 /** Whether a write with none of Stadion's fields means to remove the `dropped` ones. */

@@ -2,13 +2,12 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { isJsonObject, type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
-import type { KubeObject } from "#api/meta/object.ts";
+import { type KubeObject, LAST_APPLIED } from "#api/meta/object.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CompletedObject } from "./ca-bundles.ts";
 
-const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const TRACKING_ID = "argocd.argoproj.io/tracking-id";
 /** A sync creates the Job before it writes the webhooks and the APIService, and gives no sign when it has finished. */
 const REST_OF_SYNC_MS = 30_000;

@@ -1,4 +1,5 @@
 import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { Container } from "#api/core/pod.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import { objectKey } from "#api/meta/object.ts";
@@ -24,8 +25,7 @@ export const imagesOf = ({ spec }: Templated): readonly string[] =>
 
 /** The game's container. Empty if the template has none. */
 export function gameOf({ spec }: FleetSpec["template"]): Partial<Container> {
-  const containers = spec?.template?.spec?.containers ?? [];
-  return containers.find(({ name }) => name === spec.container) ?? containers[0] ?? {};
+  return (spec && gameContainer(spec)) ?? {};
 }
 
 /** The mapping that a fleet's game starts with. */

@@ -45,3 +45,6 @@ export interface Node extends KubeObject {
     readonly nodeInfo?: Readonly<Record<string, string>>;
   };
 }
+
+export const readyCondition = ({ status }: Node): NodeCondition | undefined =>
+  status?.conditions?.find(({ type }) => type === "Ready");

@@ -47,3 +47,6 @@ function convertMembers(object: JsonObject, members: ReadonlyMap<string, Convert
   }
   return changed.length === 0 ? object : { ...object, ...Object.fromEntries(changed) };
 }
+
+export const min = (a: bigint, b: bigint): bigint => (a < b ? a : b);
+export const max = (a: bigint, b: bigint): bigint => (a > b ? a : b);

@@ -29,3 +29,6 @@ function secondOf(text: string): number | undefined {
 export function timeText(milliseconds: number): string {
   return `${new Date(milliseconds).toISOString().slice(0, -5)}Z`;
 }
+
+/** Milliseconds since the epoch. Undefined for a missing or invalid time. */
+export const parseTime = (text: string | null | undefined): number | undefined => Date.parse(text ?? "") || undefined;

@@ -21,7 +21,7 @@ import { type Match, withMatchId } from "#operations/match-id.ts";
 import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, selectorOf } from "../allocation-labels.ts";
 import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
 import { holdOption, type SeatFlags, seatListOption, seatOption, withSeatFlags } from "../allocation-seats.ts";
-import { FLEET_KINDS, GAME_SERVER_KINDS, nonEmpty, seconds, wholeNumber, withoutKind } from "../arguments.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, seconds, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { explainRefusal, storeFailureLine } from "../status/refusal-cause.ts";
@@ -65,8 +65,8 @@ export function addAllocate(program: Command, session: Session): void {
     .addOption(seatListOption())
     .addOption(holdOption())
     .option("--backfill", "prefer an Allocated server that has room for the seats")
-    .option("--match-id <id>", "name the match: repeating the command returns the same server", nonEmpty)
-    .option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label", nonEmpty)
+    .option("--match-id <id>", "name the match: repeating the command returns the same server", notEmpty)
+    .option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label", notEmpty)
     .option(
       "--wait <duration>",
       `wait for a server if none is available, such as 20 (seconds) or 20s; up to ${MAX_WAIT_SECONDS}s`,
@@ -86,18 +86,18 @@ export function addAllocate(program: Command, session: Session): void {
       "--confirm",
       "confirm the match of the earlier command with the same fleet and --match-id, or --key, instead of allocating",
     )
-    .option("--world <name>", "name a world: the first command takes a server, and later ones join it", nonEmpty)
-    .addOption(new Option("--exclusive-key <key>", "alias of --world").argParser(nonEmpty).conflicts("world"))
+    .option("--world <name>", "name a world: the first command takes a server, and later ones join it", notEmpty)
+    .addOption(new Option("--exclusive-key <key>", "alias of --world").argParser(notEmpty).conflicts("world"))
     .option(
       "--exclude <server>",
       "never choose this server, such as one that the players have lost; can be repeated",
-      (name: string, earlier: readonly string[] = []) => [...earlier, withoutKind(nonEmpty(name), GAME_SERVER_KINDS)],
+      (name: string, earlier: readonly string[] = []) => [...earlier, withoutKind(notEmpty(name), GAME_SERVER_KINDS)],
     )
     .option("--multi-cluster", "allocate in the clusters that the namespace's policies name")
     .option(
       "--region <region>",
       "allocate only in this region, such as a world's home; implies --multi-cluster",
-      nonEmpty,
+      notEmpty,
     )
     .option(
       "--latency <player:region=ms>",

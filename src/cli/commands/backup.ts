@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import { backUp, restore } from "#local/backup/backup.ts";
 import { snapshotsFolder } from "#operations/snapshots/store.ts";
-import { notEmpty, readableBy } from "../arguments.ts";
+import { notEmpty } from "../arguments.ts";
 import type { Session } from "../session.ts";
 
 /** `backup`: archives the local cluster's objects and credentials. */
@@ -11,7 +11,7 @@ export function addBackup(program: Command, session: Session): void {
   program
     .command("backup")
     .description("save the cluster's objects and credentials, even while it runs")
-    .argument("<file>", "archive to create", readableBy(notEmpty))
+    .argument("<file>", "archive to create", notEmpty)
     .addHelpText("after", "\nExamples:\n  npx stadion backup stadion.tar.gz")
     .action(async (file: string) => {
       await backUp(resolve(session.dataDir), file);
@@ -26,7 +26,7 @@ export function addRestore(program: Command, session: Session): void {
   program
     .command("restore")
     .description("restore a backup into an empty data folder")
-    .argument("<file>", "archive created by backup", readableBy(notEmpty))
+    .argument("<file>", "archive created by backup", notEmpty)
     .addHelpText("after", "\nExamples:\n  npx stadion restore stadion.tar.gz --data-dir restored")
     .action(async (file: string) => {
       const { hasCopiedBuilds, warnings } = await restore(file, resolve(session.dataDir));

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import type { JsonValue } from "#api/meta/json.ts";
 import { REQUEST_TIMEOUT_MS } from "#check/matches.ts";
 import { reportText } from "#check/report-text.ts";
@@ -9,7 +9,7 @@ import { EXIT_CODES, ProgramEnded } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
 import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { durationMs, imageName, labelName, readableBy, wholeNumber } from "../arguments.ts";
+import { durationMs, imageName, labelName, readableBy, wholeNumber, within } from "../arguments.ts";
 import { type AllocatorFlags, readAllocatorFlags } from "../check/allocator-flags.ts";
 import { type PrepareFlags, prepare } from "../check/prepare.ts";
 import { formatted, type OutputFormat } from "../output.ts";
@@ -40,14 +40,6 @@ Examples:
   npx stadion check --reuse --launch
   npx stadion --context staging check --sample
   npx stadion --context staging check --sample --for 1h --rate 2`;
-
-const within =
-  (parse: (text: string) => number, least: string, most: string) =>
-  (text: string): number => {
-    const value = parse(text);
-    if (value >= parse(least) && value <= parse(most)) return value;
-    throw new InvalidArgumentError(`It must be from ${least} to ${most}.`);
-  };
 
 /** `check`: plays matches from this machine, and reports what players would run into. */
 export function addCheck(program: Command, session: Session): void {

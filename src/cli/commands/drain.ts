@@ -5,7 +5,7 @@ import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { durationMs, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { durationMs, notEmpty, withoutKind } from "../arguments.ts";
 import { cordon, uncordon } from "../drain/cordon.ts";
 import { cancellingClient, readClusterTime } from "../drain/exits.ts";
 import { followDrain } from "../drain/follow.ts";
@@ -26,7 +26,7 @@ export function addDrain(program: Command, session: Session): void {
   program
     .command("drain")
     .description("cordon a node and wait for its matches to end and their games to exit")
-    .argument("[node]", "node name; optional on the local cluster", readableBy(notEmpty))
+    .argument("[node]", "node name; optional on the local cluster", notEmpty)
     .option(
       "--refuse-allocations",
       "allocate nothing there, even if no other server matches; implied on the local cluster",

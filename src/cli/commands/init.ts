@@ -22,7 +22,7 @@ export function addInit(program: Command, session: Session, installation: Instal
     .option(
       "-f, --filename <file>",
       "the manifest to create, which must not exist; - prints it, and writes no file",
-      readableBy(notEmpty),
+      notEmpty,
       "fleet.yaml",
     )
     .option("--image <name>", "the game's image; without a command, an example game by default", readableBy(imageName))

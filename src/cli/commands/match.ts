@@ -10,15 +10,7 @@ import { callMatches } from "#operations/match-calls.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { checkHold, holdOption, type SeatFlags, seatListOption, seatOption } from "../allocation-seats.ts";
-import {
-  durationMs,
-  FLEET_KINDS,
-  GAME_SERVER_KINDS,
-  notEmpty,
-  readableBy,
-  wholeNumber,
-  withoutKind,
-} from "../arguments.ts";
+import { durationMs, FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, wholeNumber, withoutKind } from "../arguments.ts";
 import { withRecordedEnd } from "../match/recorded-end.ts";
 import { waitForEnd } from "../match/wait-for-end.ts";
 import { waitForStop } from "../match/wait-for-stop.ts";
@@ -63,8 +55,6 @@ type Match = Readonly<
   readonly ports: readonly { readonly name: string; readonly port: number }[];
 };
 
-const text = readableBy(notEmpty);
-
 /** `match get|list|join|confirm|end|wait`: the calls of the match service. */
 export function addMatch(program: Command, session: Session): void {
   const match = program
@@ -72,7 +62,7 @@ export function addMatch(program: Command, session: Session): void {
     .description("find, join, confirm, end and wait for matches, in any cluster that policies name");
   const scoped = (command: Command, examples: readonly string[]): Command =>
     command
-      .option("--region <region>", "look only in the clusters of this region", text)
+      .option("--region <region>", "look only in the clusters of this region", notEmpty)
       .addOption(session.namespaceOption())
       .addOption(session.outputOption(["table", "json", "yaml"]))
       .addHelpText(
@@ -88,11 +78,11 @@ export function addMatch(program: Command, session: Session): void {
       match
         .command(name)
         .description(description)
-        .argument("[id]", "the match ID", text)
-        .option("--fleet <name>", "the match's fleet; needed if several use the ID", text)
-        .option("--world <name>", "name the match by its world", text)
-        .option("--server <name>", "only if it runs on this game server", text)
-        .option("--uid <uid>", "only if it has this matchUid; with --server, it needs no ID", text),
+        .argument("[id]", "the match ID", notEmpty)
+        .option("--fleet <name>", "the match's fleet; needed if several use the ID", notEmpty)
+        .option("--world <name>", "name the match by its world", notEmpty)
+        .option("--server <name>", "only if it runs on this game server", notEmpty)
+        .option("--uid <uid>", "only if it has this matchUid; with --server, it needs no ID", notEmpty),
       examples,
     );
   const named = (
@@ -124,8 +114,8 @@ export function addMatch(program: Command, session: Session): void {
     match
       .command("list")
       .description("list the matches that are running")
-      .argument("[fleet]", "the fleet; any by default", text)
-      .option("--fleet <name>", "the same as the argument", text)
+      .argument("[fleet]", "the fleet; any by default", notEmpty)
+      .option("--fleet <name>", "the same as the argument", notEmpty)
       .option("-l, --selector <labels>", "only those with these labels, such as mode=duel,map=harbor", addLabels)
       .option("--free-seats <count>", "only those with at least this many free seats", wholeNumber)
       .addOption(seatListOption())

@@ -9,7 +9,7 @@ import type { Installation } from "#local/installation.ts";
 import { StadionError } from "#operations/errors.ts";
 import type { Scenario } from "#replay/model.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { durationMs, notEmpty, readableBy } from "../arguments.ts";
+import { durationMs, notEmpty, readableBy, within } from "../arguments.ts";
 import { formatted, oneLine } from "../output.ts";
 import type { Session } from "../session.ts";
 import { type Candidate, readCandidates } from "../simulate/candidates.ts";
@@ -50,14 +50,13 @@ const MANY_REQUESTS = 20_000_000;
 
 /** `simulate`: replays a demand trace through autoscalers, without a cluster. */
 export function addSimulate(program: Command, session: Session, { version }: Installation): void {
-  const text = readableBy(notEmpty);
   program
     .command("simulate")
     .description("replay recorded demand through autoscalers and compare them, without a cluster")
     .addOption(session.filesOption("a file with FleetAutoscalers or their Fleets").makeOptionMandatory())
-    .requiredOption("--trace <file>", "a CSV file of times and players or allocations; - for standard input", text)
+    .requiredOption("--trace <file>", "a CSV file of times and players or allocations; - for standard input", notEmpty)
     .addOption(session.outputOption(["table", "json", "yaml"]))
-    .option("--chart <file>", "also write the results as an HTML page", text)
+    .option("--chart <file>", "also write the results as an HTML page", notEmpty)
     .optionsGroup("Your game:")
     .option("--players-per-match <number>", "players for each allocation, on average", between(1, 100_000), 10)
     .addOption(duration("--match-length", "how long a match lasts, on average", "15m", "1s", "24h"))
@@ -69,8 +68,8 @@ export function addSimulate(program: Command, session: Session, { version }: Ins
     .option("--seed <integer>", "selects the random arrivals", between(0, 2 ** 31 - 1, "an integer"), 1)
     .optionsGroup("Reading the trace:")
     .option("--column <name>", "the column of counts, by name or number; repeat it to add columns up", columns)
-    .option("--time-column <name>", "the column of times, by name or number", text)
-    .option("--series <name>", "use only the rows that have a cell with this text", text)
+    .option("--time-column <name>", "the column of times, by name or number", notEmpty)
+    .option("--series <name>", "use only the rows that have a cell with this text", notEmpty)
     .addOption(new Option("--unit <unit>", "what the column counts").choices(UNITS))
     .addOption(new Option("--date-order <order>", "the order of day, month and year").choices(DATE_ORDERS))
     .addOption(new Option("--decimal <mark>", "the decimal mark").choices(DECIMAL_MARKS))
@@ -98,13 +97,11 @@ const between =
   };
 
 const duration = (flag: string, description: string, preset: string, min: string, max: string): Option =>
-  new Option(`${flag} <duration>`, description).default(durationMs(preset), preset).argParser((text) => {
-    const ms = durationMs(text);
-    if (ms >= durationMs(min) && ms <= durationMs(max)) return ms;
-    throw new InvalidArgumentError(`It must be from ${min} to ${max}.`);
-  });
+  new Option(`${flag} <duration>`, description)
+    .default(durationMs(preset), preset)
+    .argParser(within(durationMs, min, max));
 
-const columns = (name: string, previous: readonly string[] = []): string[] => [...previous, readableBy(notEmpty)(name)];
+const columns = (name: string, previous: readonly string[] = []): string[] => [...previous, notEmpty(name)];
 
 function timeZone(name: string): void {
   if (name === "" || timeZoneError(name)) throw new RangeError("It must be an IANA time zone, such as Europe/Berlin.");

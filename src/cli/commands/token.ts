@@ -124,11 +124,11 @@ Examples:
     .command("copy")
     .description("make another cluster accept a token too; only its hash is sent")
     .argument("<name>", "the token's name", readableBy(labelName))
-    .option("--to-context <name>", "the other cluster's context", readableBy(notEmpty))
-    .option("--to-kubeconfig <file>", "its kubeconfig file; by default that of this command", readableBy(notEmpty))
+    .option("--to-context <name>", "the other cluster's context", notEmpty)
+    .option("--to-kubeconfig <file>", "its kubeconfig file; by default that of this command", notEmpty)
     .addOption(
       new Option("--to-data-dir <folder>", "its data folder, if it is a local cluster")
-        .argParser(readableBy(notEmpty))
+        .argParser(notEmpty)
         .conflicts(["toContext", "toKubeconfig"]),
     )
     .addHelpText(

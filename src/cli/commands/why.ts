@@ -10,7 +10,7 @@ import { withRevisions } from "#diagnosis/explain/revision-remedy.ts";
 import { sourceOf, whatIsKept } from "#diagnosis/source.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
-import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, withoutKind } from "../arguments.ts";
 import { lastMatchOutput } from "../match/match-log.ts";
 import { findNamedMatch, type MatchOptions, withMatchOptions } from "../match/match-options.ts";
 import { formatted, type OutputFormat } from "../output.ts";
@@ -31,11 +31,7 @@ export function addWhy(program: Command, session: Session): void {
   withMatchOptions(program.command("why"))
     .description("explain the state or the end of a match, a game server or a fleet")
     .argument("[name]", "a game server or fleet; write gameserver/NAME or fleet/NAME if both have the name")
-    .option(
-      "-l, --selector <labels>",
-      "label selector for running and ended servers, such as mode=duel",
-      readableBy(notEmpty),
-    )
+    .option("-l, --selector <labels>", "label selector for running and ended servers, such as mode=duel", notEmpty)
     .addOption(session.namespaceOption())
     .addOption(session.outputOption(["table", "json", "yaml"]))
     .addHelpText(

@@ -11,7 +11,7 @@ import type { Pod } from "#api/core/pod.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { asObject, isJsonObject, type JsonObject, type JsonValue, mapValues } from "#api/meta/json.ts";
-import { controllerOf, type KubeObject } from "#api/meta/object.ts";
+import { controllerOf, type KubeObject, LAST_APPLIED } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
 import { describeLaunch } from "#diagnosis/explain/launch.ts";
 import { imagesOf } from "#operations/images.ts";
@@ -22,8 +22,6 @@ import type { Related } from "./related.ts";
 
 const MAX_EVENTS = 20;
 const MAX_VALUE_LENGTH = 200;
-/** A copy of the manifest, which for a Secret includes its values. */
-const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
 type Cell = string | number | boolean | null | undefined;
 
@@ -88,6 +86,7 @@ function header(object: KubeObject, now: number): string[] {
     finalizers,
   } = object.metadata;
   const owner = controllerOf(object);
+  // The copy of the manifest is left out, because for a Secret it includes the values.
   const pairs = (map: Readonly<Record<string, string>>): string[] =>
     Object.entries(map).flatMap(([key, value]) => (key === LAST_APPLIED ? [] : `${key}=${shorten(value)}`));
   const rows: Readonly<Record<string, readonly (string | undefined)[]>> = {

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { type FoundMatch, findMatch } from "#diagnosis/ends/find-match.ts";
 import type { Source } from "#diagnosis/source.ts";
 import { StadionError } from "#operations/errors.ts";
-import { FLEET_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { FLEET_KINDS, notEmpty, withoutKind } from "../arguments.ts";
 
 export interface MatchOptions {
   readonly namespace: string;
@@ -13,8 +13,8 @@ export interface MatchOptions {
 
 export const withMatchOptions = (command: Command): Command =>
   command
-    .option("--match-id <id>", "only the match with this ID, running or ended", readableBy(notEmpty))
-    .option("--fleet <name>", "with --match-id, the match's fleet; needed if several use the ID", readableBy(notEmpty))
+    .option("--match-id <id>", "only the match with this ID, running or ended", notEmpty)
+    .option("--fleet <name>", "with --match-id, the match's fleet; needed if several use the ID", notEmpty)
     .hook("preAction", () => {
       const { fleet, matchId } = command.opts<MatchOptions>();
       if (fleet && !matchId)

@@ -3,7 +3,7 @@
  * not evicted.
  */
 
-import type { Node, NodeCondition, Taint } from "#api/core/node.ts";
+import { type Node, type NodeCondition, readyCondition, type Taint } from "#api/core/node.ts";
 import { type Lease, NODES } from "#api/core/resources.ts";
 import { isConflict, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
@@ -69,7 +69,7 @@ class NodeLifecycle implements Runnable {
       all.map((node) => {
         const { name = "" } = node.metadata;
         const renewed = leases.lister.get(`${NODE_LEASE_NAMESPACE}/${name}`)?.spec?.renewTime;
-        const sign = `${renewed} ${readyOf(node)?.lastHeartbeatTime}`;
+        const sign = `${renewed} ${readyCondition(node)?.lastHeartbeatTime}`;
         const before = this.#lastSeen.get(name);
         return [name, { sign, checks: before?.sign === sign ? before.checks + 1 : 0 }];
       }),
@@ -79,7 +79,7 @@ class NodeLifecycle implements Runnable {
 
   async #markUnreachable(node: Node): Promise<void> {
     const { log } = this.#options;
-    if (readyOf(node)?.status !== "Unknown") {
+    if (readyCondition(node)?.status !== "Unknown") {
       log.warn({ node: node.metadata.name }, "node lease expired");
       await this.#setReady(node, {
         status: "Unknown",
@@ -91,7 +91,7 @@ class NodeLifecycle implements Runnable {
   }
 
   async #markReachable(node: Node): Promise<void> {
-    const ready = readyOf(node);
+    const ready = readyCondition(node);
     if (ready?.status === "Unknown" && ready.reason === REASON) {
       this.#options.log.info({ node: node.metadata.name }, "node lease renewals resumed");
       const message = "The node's agent resumed renewing its lease.";
@@ -104,7 +104,7 @@ class NodeLifecycle implements Runnable {
     const { client, clock } = this.#options;
     const node = await client.get(NODES, "", metadata.name ?? "");
     const { conditions = [] } = node.status ?? {};
-    const { lastHeartbeatTime } = readyOf(node) ?? {};
+    const { lastHeartbeatTime } = readyCondition(node) ?? {};
     const ready = { type: "Ready", ...change, lastHeartbeatTime, lastTransitionTime: timeText(clock.now()) };
     const others = conditions.filter(({ type }) => type !== "Ready");
     await client.updateStatus(NODES, { ...node, status: { ...node.status, conditions: [...others, ready] } });
@@ -119,8 +119,5 @@ class NodeLifecycle implements Runnable {
     await client.patch(NODES, "", metadata.name ?? "", { type: "merge", patch });
   }
 }
-
-const readyOf = ({ status }: Node): NodeCondition | undefined =>
-  status?.conditions?.find(({ type }) => type === "Ready");
 
 const isTainted = ({ spec }: Node): boolean => spec?.taints?.some(({ key }) => key === UNREACHABLE.key) ?? false;

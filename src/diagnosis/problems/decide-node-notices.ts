@@ -1,7 +1,7 @@
 /** What is wrong with each node that is leaving or not ready. */
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Node } from "#api/core/node.ts";
+import { type Node, readyCondition } from "#api/core/node.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { MAINTENANCE_TAINT, nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
@@ -46,7 +46,7 @@ function noticeOf(node: Node): NodeNotice | undefined {
     return { kind, cause, terminating, deadline };
   }
   if (nodeAvailability(node) === "Available") return undefined;
-  const hasReported = node.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "False");
+  const hasReported = readyCondition(node)?.status === "False";
   const cause = hasReported ? "its kubelet reports a problem" : "stopped reporting";
   return { kind: "Not ready", cause, terminating: false };
 }

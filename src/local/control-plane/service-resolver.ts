@@ -1,4 +1,5 @@
 /** Takes the place of cluster DNS and kube-proxy for FleetAutoscalers that name a Service. */
+import { isPodHealthy } from "#api/core/disruption-budget.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS, SERVICES } from "#api/core/resources.ts";
 import type { IntOrString } from "#api/meta/int-or-string.ts";
@@ -15,7 +16,7 @@ export function localServiceResolver(client: Pick<Reader, "get" | "list">): Reso
       .join(",");
     const pods = labelSelector ? (await client.list(PODS, { namespace, labelSelector })).items : [];
     const target = entry.targetPort || port;
-    for (const pod of pods.filter(isReady)) {
+    for (const pod of pods.filter(isPodHealthy)) {
       const listening = portOf(pod, target);
       if (listening) return `${pod.status?.podIP}:${listening}`;
     }
@@ -26,10 +27,6 @@ export function localServiceResolver(client: Pick<Reader, "get" | "list">): Reso
 }
 
 const isTcp = ({ protocol = "TCP" }: { readonly protocol?: string }): boolean => protocol === "TCP";
-
-const isReady = ({ metadata, status }: Pod): boolean =>
-  !metadata.deletionTimestamp &&
-  (status?.conditions ?? []).some((each) => each.type === "Ready" && each.status === "True");
 
 /** A process listens on the host port if its container port has one. */
 function portOf({ spec }: Pod, target: IntOrString): number | undefined {

@@ -1,6 +1,8 @@
 /** Returns the local cluster's warnings to whoever applies a manifest. It rejects only an unsafe `--players-command`. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -16,7 +18,7 @@ import type { Client } from "#kube/client.ts";
 import type { Lister } from "#kube/runtime/informer.ts";
 import { loadImages } from "#operations/images.ts";
 import { playersCommandProblem } from "#rules/pod/validate-launch.ts";
-import { gameContainer, readyFlagsOf, wrapperWarnings } from "#rules/pod/wrapper.ts";
+import { readyFlagsOf, wrapperWarnings } from "#rules/pod/wrapper.ts";
 import type { Machine } from "./field-table.ts";
 import { kubernetesWarnings } from "./kubernetes-warnings.ts";
 import { inertKindWarning, podWarnings, serverWarnings, thisMachine } from "./warnings.ts";

@@ -1,7 +1,7 @@
 /** Warnings about a template that the local cluster accepts, but that would not work the same way on Kubernetes. */
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { FleetSpec } from "#api/agones/fleet/fleet.ts";
-import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { child, type FieldError } from "#api/meta/field.ts";
@@ -13,8 +13,7 @@ import { runnerErrors } from "#rules/pod/validate-runner.ts";
 /** `path` is that of the template, and empty for a GameServer. */
 export function kubernetesWarnings(template: FleetSpec["template"], path: string): string[] {
   const { spec } = template;
-  const { containers } = podSpecOf(spec);
-  const game = containers.find(({ name }) => name === spec.container) ?? containers[0];
+  const game = gameContainer(spec);
   // The fleets of `stadion run` exist only here.
   if (!game || game.image?.startsWith(RUN_IMAGE_PREFIX)) return [];
   const gates = featureGates();

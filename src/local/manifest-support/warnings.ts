@@ -1,6 +1,6 @@
 /** Warnings about the parts of a manifest that behave differently on the local cluster. */
 
-import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { gameContainer, podSpecOf } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { InertKind } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
@@ -40,7 +40,7 @@ export function podWarnings(pod: PodSpec, machine: Machine): readonly string[] {
 export function serverWarnings(spec: GameServerSpec, isReplicated: boolean, machine: Machine): readonly string[] {
   const pod = podSpecOf(spec);
   const warnings = [...podWarnings(pod, machine), ...ruleWarnings(LAUNCH_FIELDS, { pod, server: spec, machine })];
-  const game = pod.containers.find(({ name }) => name === spec.container) ?? pod.containers[0];
+  const game = gameContainer(spec);
   if (game?.livenessProbe && !spec.health?.disabled && game.livenessProbe.httpGet?.path !== "/gshealthz")
     warnings.push(
       `livenessProbe of container "${game.name}": It replaces the SDK health check, so spec.health has no effect. Remove the probe, or set health.disabled.`,

@@ -1,5 +1,5 @@
 /** Decides from a Node object whether the node is going away, and whether its servers may be allocated. */
-import type { Node, NodeCondition, Taint } from "#api/core/node.ts";
+import { type Node, type NodeCondition, readyCondition, type Taint } from "#api/core/node.ts";
 
 /** Set by `stadion drain`, and always a termination taint. Its optional value is the deadline in Unix seconds. */
 export const MAINTENANCE_TAINT = "stadion.dev/maintenance";
@@ -133,9 +133,6 @@ export const withoutMaintenance = (node: Node): Node => ({
 });
 
 const hasTaint = ({ spec }: Node, key: string): boolean => spec?.taints?.some((taint) => taint.key === key) ?? false;
-
-const readyCondition = ({ status }: Node): NodeCondition | undefined =>
-  status?.conditions?.find(({ type }) => type === "Ready");
 
 /** The kubelet reports a graceful node shutdown only in the message of its Ready condition. */
 const isShuttingDown = (ready: NodeCondition | undefined): boolean =>

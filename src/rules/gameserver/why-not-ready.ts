@@ -1,5 +1,7 @@
 /** Why one server has not become Ready, from the server and its Pod. */
+
 import { ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
@@ -7,8 +9,9 @@ import { containerFailure } from "#api/core/pod-failure.ts";
 import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { RUN_IMAGE_PREFIX } from "#api/stadion/image-map.ts";
-import { gameContainer, readyFlagsOf, wrapperFlag } from "../pod/wrapper.ts";
+import { readyFlagsOf, wrapperFlag } from "../pod/wrapper.ts";
 import { isTestServer } from "./launch.ts";
 import { describeRefusal } from "./pod-refusal.ts";
 import { runOf } from "./reuse.ts";
@@ -45,7 +48,7 @@ export const endedWithNode = (server: GameServer, pod: Pod | undefined): boolean
 /** When the Pod was bound to its node, in milliseconds since the epoch by the API server's clock. */
 export function scheduledAt(pod: Pod | undefined): number | undefined {
   const bound = pod?.status?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "True");
-  return Date.parse(bound?.lastTransitionTime ?? "") || undefined;
+  return parseTime(bound?.lastTransitionTime);
 }
 
 /** The kubelet's waiting reasons that need user action. */

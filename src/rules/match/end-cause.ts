@@ -1,9 +1,11 @@
 /** What is stored about the end of a match, for allocators. They watch no running Pods, and may miss versions of a server. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { ENDED_BY_ANNOTATION, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import { parseTime } from "#api/meta/time.ts";
 import { classifyEnding, hasEnded, type MatchEnd, type Surroundings } from "../endings/classify.ts";
 import { gameExit, previousExit } from "../endings/game-exit.ts";
 import { causeOf, type EndCause, isDisruption } from "../endings/match-outcome.ts";
@@ -111,7 +113,7 @@ function stopInRecord({ stopFailure, exitCode }: Ending): Stop {
 export function endInRecord(record: Ending, query: Query): EndedMatch | undefined {
   const { matchUid, matchEndReason, matchEndCause, fleetName = "" } = record;
   if (!matchUid || !matchEndReason || (query.fleet && query.fleet !== fleetName)) return undefined;
-  const startedAt = Date.parse(record.matchStartedAt ?? "") || undefined;
+  const startedAt = parseTime(record.matchStartedAt);
   // The match may have been listed before a request stored its UID.
   const matchUids = startedAt ? [matchUid, uidByStart(record.gameServerUID, startedAt)] : [matchUid];
   if (!matchUids.includes(query.matchUid)) return undefined;
@@ -122,7 +124,7 @@ export function endInRecord(record: Ending, query: Query): EndedMatch | undefine
     cause: matchEndCause ?? matchEndReason,
     endedBy: undefined,
     startedAt,
-    endedAt: Date.parse(record.matchEndedAt ?? "") || undefined,
+    endedAt: parseTime(record.matchEndedAt),
     seenAt: undefined,
     recordedAt: Date.parse(record.endedAt) || undefined,
     holdMs: 0,

@@ -7,6 +7,7 @@
 import { LAST_ALLOCATED_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { MAX_CLAIM_EXTENSION_MS } from "#api/allocation/limits.ts";
+import { parseTime } from "#api/meta/time.ts";
 import type { Entries } from "./edit.ts";
 import {
   ABANDONED_LABEL,
@@ -226,8 +227,6 @@ class MatchState {
     return stamp === (this.#lastAllocated ?? "") ? time : undefined;
   }
 }
-
-const parseTime = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
 
 /** Whether the server is Allocated, and not being deleted. */
 export const isInMatch = ({ metadata, status }: GameServer): boolean =>

@@ -1,9 +1,10 @@
 /** Finds stop commands that stand for a signal, in `spec.launch` and among the wrapper's flags. */
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { notationProblem, signalNotationIn } from "#api/core/stop-command.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { child, type FieldError, invalid } from "#api/meta/field.ts";
-import { gameContainer, wrapperFlagValues } from "./wrapper.ts";
+import { wrapperFlagValues } from "./wrapper.ts";
 
 /** The lines of each kind of stop command. `mapped` is the command of the image's mapping on a local cluster. */
 export function stopCommandsOf(

@@ -1,6 +1,6 @@
 /** What the runner, and so `spec.reuse` and `spec.launch`, need of a Pod template. */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
+import { gameContainer, podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { PodSpec } from "#api/core/pod.ts";
@@ -8,7 +8,7 @@ import { child, type FieldError, forbidden, index, invalid, required } from "#ap
 import { launchesOnAllocation, needsRunner } from "../gameserver/launch.ts";
 import { RUNNER_FOLDER, RUNNER_NAME } from "./runner.ts";
 import { type Located, launchErrors, launchWarnings } from "./validate-launch.ts";
-import { gameContainer, wrapperWarnings } from "./wrapper.ts";
+import { wrapperWarnings } from "./wrapper.ts";
 
 export interface RunnerContext {
   readonly gates: FeatureGates;

@@ -1,14 +1,8 @@
 /** Recognizes a template whose game runs under Stadion's wrapper. */
-import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { Container } from "#api/core/pod.ts";
 import { healthRulesOf } from "../gameserver/health-rules.ts";
-
-/** The game's container, in a spec with or without its defaults. */
-export function gameContainer(spec: GameServerSpec): Container | undefined {
-  const { containers = [] } = podSpecOf(spec);
-  return containers.find(({ name }) => name === spec.container) ?? containers[0];
-}
 
 /** The wrapper's ready flags in a command. It needs one, while its file can have any name. Empty without the wrapper. */
 export const readyFlagsOf = ({ command, args }: Pick<Container, "command" | "args"> = {}): string[] =>

@@ -3,6 +3,7 @@
 import type { CounterStatus } from "#api/agones/common.ts";
 import { counterLimit, withCount } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { min } from "#api/meta/int64.ts";
 import { memberOf } from "#api/meta/json.ts";
 
 /**
@@ -101,5 +102,3 @@ export function mergeCounterChanges(older: CounterChange, newer: CounterChange):
     ...(ceilings.length > 0 && { ceiling: ceilings.reduce(min) }),
   };
 }
-
-const min = (a: bigint, b: bigint): bigint => (a < b ? a : b);

@@ -2,7 +2,9 @@
  * Rewrites a change that the game made before it saw an allocation, so that the result is as if the change had come first.
  * The allocation has succeeded, though, so its values stay even if they exceed a capacity that the game had set.
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { max } from "#api/meta/int64.ts";
 import type { Requested, RequestedType } from "#rules/match/requested.ts";
 import { type CounterChange, counterOf } from "../counts/decide-counter.ts";
 import { applyCounts } from "../counts/decide-counts.ts";
@@ -69,4 +71,3 @@ function listBefore(change: ListChange, entries: readonly Requested[]): ListChan
 }
 
 const min = (a: bigint, b = a): bigint => (a < b ? a : b);
-const max = (a: bigint, b: bigint): bigint => (a > b ? a : b);

@@ -8,7 +8,9 @@
  * - A decrement or a deletion takes effect, unless the game has read a counter or a list since. The game can always delete a value
  *   that it has appended.
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { max, min } from "#api/meta/int64.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { type Requested, requestedSince } from "#rules/match/requested.ts";
 import { heldValues } from "#rules/match/seats.ts";
@@ -124,6 +126,3 @@ function roomFor(
   const [, requested = 0n] = capacities.findLast(([before, after]) => before !== after) ?? [];
   return max(size, requested);
 }
-
-const min = (a: bigint, b: bigint): bigint => (a < b ? a : b);
-const max = (a: bigint, b: bigint): bigint => (a > b ? a : b);

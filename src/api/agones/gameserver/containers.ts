@@ -11,6 +11,12 @@ export function podSpecOf(spec: GameServerSpec): PodSpec {
 export const findContainer = (containers: readonly Container[], name: string): Container | undefined =>
   containers.find((container) => container.name === name);
 
+/** The game's container, in a spec with or without its defaults. */
+export function gameContainer(spec: GameServerSpec): Container | undefined {
+  const { containers } = podSpecOf(spec);
+  return containers.find(({ name }) => name === spec.container) ?? containers[0];
+}
+
 /** An init container that keeps running beside the others. */
 const isSidecar = (container: Container): boolean => container.restartPolicy === "Always";
 

@@ -1,5 +1,7 @@
 /** Server-side apply as a pure function of the live object and the applied configuration. */
+
 import { isJsonObject, type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { LAST_APPLIED } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
 import { metaOf, withMeta } from "../resources/object-fields.ts";
 import type { SchemaNode } from "../schema/node.ts";
@@ -7,7 +9,6 @@ import { displayPath, type FieldSet, flatten } from "./field-set.ts";
 import { changesBetween, type FieldWriter, type Owner, ownersOf, withOwnership } from "./managed-fields.ts";
 import { merge, removeAbandoned } from "./merge.ts";
 
-const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 /** All annotations together are limited to 256 KiB. */
 const MAX_LAST_APPLIED_BYTES = 200 * 1024;
 const NO_FIELDS: FieldSet = new Set();
