@@ -11,7 +11,7 @@ export function arrayChecks(node: SchemaNode): readonly Validate[] {
   const { schema } = node;
   return [
     // First, so that the errors of too many items do not crowd it out.
-    ...countChecks(schema),
+    ...countChecks(schema.minItems, schema.maxItems, "items", (list: JsonArray) => list.length),
     ...itemsCheck(node),
     ...(schema.uniqueItems === true ? [uniqueCheck] : []),
     ...listTypeChecks(node),
@@ -53,23 +53,22 @@ function itemsCheck(node: SchemaNode): readonly Validate[] {
   ];
 }
 
-function countChecks(schema: JsonObject): readonly Validate[] {
-  const { minItems: min, maxItems: max } = schema;
-  const checks: Validate[] = [];
-  if (typeof min === "number") {
-    checks.push((value, violations) => {
-      const count = (value as JsonArray).length;
-      if (count >= min) return;
-      violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} items`));
-    });
-  }
-  if (typeof max === "number") {
-    checks.push((value, violations) => {
-      const count = (value as JsonArray).length;
-      if (count > max) violations.add((path) => tooMany(path, count, max));
-    });
-  }
-  return checks;
+/** Checks the size of a list or an object. */
+export function countChecks<T>(
+  min: unknown,
+  max: unknown,
+  noun: string,
+  countOf: (value: T) => number,
+): readonly Validate[] {
+  if (typeof min !== "number" && typeof max !== "number") return [];
+  return [
+    (value, violations) => {
+      const count = countOf(value as T);
+      if (typeof min === "number" && count < min)
+        violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} ${noun}`));
+      if (typeof max === "number" && count > max) violations.add((path) => tooMany(path, count, max));
+    },
+  ];
 }
 
 const uniqueCheck: Validate = (value, violations) => {

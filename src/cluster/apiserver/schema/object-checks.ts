@@ -1,30 +1,18 @@
 /** Members of an object: counts, unknown members, each member's own schema, `required`, and the type of embedded resources. */
-import { child, type FieldError, invalid, required, tooMany } from "#api/meta/field.ts";
+
+import { child, type FieldError, invalid, required } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
+import { countChecks } from "./array-checks.ts";
 import type { SchemaNode } from "./node.ts";
 import type { Validate, Violations } from "./violations.ts";
 
 export function objectChecks(node: SchemaNode): readonly Validate[] {
-  return [...countChecks(node.schema), membersCheck(node), ...requiredCheck(node), ...typeMetaCheck(node)];
-}
-
-function countChecks(schema: JsonObject): readonly Validate[] {
-  const { minProperties: min, maxProperties: max } = schema;
-  const checks: Validate[] = [];
-  if (typeof min === "number") {
-    checks.push((value, violations) => {
-      const count = countMembers(value as JsonObject);
-      if (count >= min) return;
-      violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} properties`));
-    });
-  }
-  if (typeof max === "number") {
-    checks.push((value, violations) => {
-      const count = countMembers(value as JsonObject);
-      if (count > max) violations.add((path) => tooMany(path, count, max));
-    });
-  }
-  return checks;
+  return [
+    ...countChecks(node.schema.minProperties, node.schema.maxProperties, "properties", countMembers),
+    membersCheck(node),
+    ...requiredCheck(node),
+    ...typeMetaCheck(node),
+  ];
 }
 
 function countMembers(value: JsonObject): number {
