@@ -181,9 +181,7 @@ class ClientStream {
         this.#running.delete(request.requestId);
         if (this.#results.size === 0) setImmediate(() => this.#flush());
         if (!result) return;
-        const results = this.#results.get(batchId) ?? [];
-        results.push(result);
-        this.#results.set(batchId, results);
+        this.#results.getOrInsert(batchId, []).push(result);
       });
     }
   }

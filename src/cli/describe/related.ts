@@ -69,9 +69,9 @@ export class RelatedObjects {
     const fieldSelector =
       this.#count > MAX_SEPARATE_LISTS ? undefined : `involvedObject.name=${name?.replace(/[\\,=]/g, "\\$&")}`;
     const key = `${namespace}/${fieldSelector}`;
-    const events =
-      this.#events.get(key) ?? listAll(this.#client, EVENTS, { namespace, fieldSelector }).then(({ items }) => items);
-    this.#events.set(key, events);
+    const events = this.#events.getOrInsertComputed(key, () =>
+      listAll(this.#client, EVENTS, { namespace, fieldSelector }).then(({ items }) => items),
+    );
     // The kubelet uses a node's name as its UID.
     return (await events).filter(({ involvedObject: it }) => it.uid === uid || (kind === "Node" && it.uid === name));
   }

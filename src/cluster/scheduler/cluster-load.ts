@@ -85,12 +85,7 @@ export class ClusterLoad {
   }
 
   #loadOf(name: string): NodeLoad {
-    let load = this.#loads.get(name);
-    if (!load) {
-      load = new NodeLoad(isProcessNode(this.#nodes.get(name)));
-      this.#loads.set(name, load);
-    }
-    return load;
+    return this.#loads.getOrInsertComputed(name, () => new NodeLoad(isProcessNode(this.#nodes.get(name))));
   }
 }
 

@@ -176,12 +176,10 @@ export class ObjectStore implements Objects {
   }
 
   #collection(name: string): Collection {
-    let collection = this.#collections.get(name);
-    if (!collection) {
-      collection = new Collection(this.#history, this.#store.firstRevision - 1);
-      this.#collections.set(name, collection);
-    }
-    return collection;
+    return this.#collections.getOrInsertComputed(
+      name,
+      () => new Collection(this.#history, this.#store.firstRevision - 1),
+    );
   }
 
   #makeChange(current: StoredObject | undefined, mutation: JsonObject | "delete"): Change {

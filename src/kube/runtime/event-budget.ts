@@ -19,11 +19,8 @@ const budgets = new WeakMap<object, EventBudget>();
 
 /** The budget that all recorders of an API client share. A program has one such client. */
 export function eventBudgetOf(client: object, clock: Clock): EventBudget {
-  let budget = budgets.get(client);
-  if (!budget) {
+  return budgets.getOrInsertComputed(client, () => {
     const bucket = new TokenBucket(RATE, clock);
-    budget = { take: () => bucket.take() };
-    budgets.set(client, budget);
-  }
-  return budget;
+    return { take: () => bucket.take() };
+  });
 }

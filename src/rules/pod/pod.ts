@@ -197,13 +197,8 @@ function addPorts(pod: PodSpec, ports: readonly GameServerPort[]) {
     const name = port.container ?? "";
     const home = homes.get(name);
     if (!home) throw new PodBuildError("UnknownContainer", `failed to find container named ${name} in pod spec`);
-    const own = added.get(home) ?? [...(home.ports ?? [])];
-    added.set(home, own);
-    if (port.portPolicy === "Passthrough") {
-      const positions = passthrough.get(name) ?? [];
-      positions.push(own.length);
-      passthrough.set(name, positions);
-    }
+    const own = added.getOrInsert(home, [...(home.ports ?? [])]);
+    if (port.portPolicy === "Passthrough") passthrough.getOrInsert(name, []).push(own.length);
     own.push({
       containerPort: port.containerPort ?? 0,
       ...(mappedPort(port) && { hostPort: mappedPort(port) }),

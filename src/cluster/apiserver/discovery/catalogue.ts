@@ -74,8 +74,7 @@ export function catalogueOf(
 ): readonly CatalogueGroup[] {
   const groups = new Map<string, Map<string, CatalogueEntry[]>>();
   const add = ({ group, version, entries }: GroupedEntries) => {
-    const versions = groups.get(group) ?? new Map<string, CatalogueEntry[]>();
-    groups.set(group, versions);
+    const versions = groups.getOrInsert(group, new Map());
     versions.set(version, [...(versions.get(version) ?? []), ...entries]);
   };
   for (const resource of stored) add({ ...resource.definition, entries: entriesOf(resource) });

@@ -124,12 +124,7 @@ export function referenceOf(schema: JsonObject): string | undefined {
 }
 
 function referenced(name: string, context: SchemaContext): SchemaNode {
-  let node = context.definitions.get(name);
-  if (!node) {
-    node = nodeOf(context.definition(name), context);
-    context.definitions.set(name, node);
-  }
-  return node;
+  return context.definitions.getOrInsertComputed(name, () => nodeOf(context.definition(name), context));
 }
 
 function defaultOf(schema: JsonObject, context: SchemaContext): JsonValue | undefined {

@@ -119,9 +119,7 @@ function revisionOf({ metadata: { name } }: GameServerSet, fleet: Fleet | undefi
 const hashes = new WeakMap<GameServerSet, string>();
 
 function hashOf(set: GameServerSet): string {
-  const hash = hashes.get(set) ?? templateHash(set.spec.template);
-  hashes.set(set, hash);
-  return hash;
+  return hashes.getOrInsertComputed(set, () => templateHash(set.spec.template));
 }
 
 function addedLabels({ metadata }: GameServer, set: GameServerSet | undefined): Ending["labels"] {
