@@ -6,7 +6,6 @@
  * - `player-queries-memory`: the mean private memory of the wrappers and their queries in that minute.
  * - `wrapper-memory`, with `--baseline FOLDER`: the same for wrappers without the flags, against those of that checkout.
  */
-
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
 /** Parsers for command-line arguments. */
-
 import { isIP } from "node:net";
 import { InvalidArgumentError } from "commander";
 import { attempt } from "#api/meta/attempt.ts";

@@ -1,5 +1,4 @@
 /** Warnings for a game whose players share one server, which a release treats like any other. */
-
 import { FLEET_LABEL, GAMESERVERSET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";

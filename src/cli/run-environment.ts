@@ -1,5 +1,4 @@
 /** `run --env`. */
-
 import { InvalidArgumentError } from "commander";
 import { memberOf } from "#api/meta/json.ts";
 

@@ -1,5 +1,4 @@
 /** What the pages show of ended servers. */
-
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { lastLineOf, summarize } from "#diagnosis/ends/describe-end.ts";

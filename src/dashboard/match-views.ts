@@ -1,5 +1,4 @@
 /** The list of running and recently ended matches. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { type KnownMatch, knownMatch } from "#diagnosis/ends/observed-matches.ts";

@@ -1,5 +1,4 @@
 /** The state changes of each server, which the API forgets. */
-
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { parseTime } from "#api/meta/time.ts";

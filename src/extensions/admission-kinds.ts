@@ -1,5 +1,4 @@
 /** Defaulting and validation for each kind. */
-
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import { GROUP } from "#api/agones/constants.ts";
 import { defaultFleet, defaultGameServer } from "#api/agones/defaults.ts";

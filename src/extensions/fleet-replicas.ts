@@ -2,7 +2,6 @@
  * Protects the size that an autoscaler has given a Fleet. The CRD has no default for `spec.replicas`, because the API
  * server would apply that before admission, which could then not tell a removed field from a scale to zero.
  */
-
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";

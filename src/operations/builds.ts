@@ -1,5 +1,4 @@
 /** Identifies the build that a local command runs, by the contents of its program and scripts. */
-
 import { createHash } from "node:crypto";
 import { createReadStream, type Stats, statSync } from "node:fs";
 import { open, readdir } from "node:fs/promises";

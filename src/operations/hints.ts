@@ -1,5 +1,4 @@
 /** Formats suggested commands so that they can be pasted into a shell. */
-
 import { existsSync } from "node:fs";
 import { basename, delimiter, dirname, join, parse, resolve, sep } from "node:path";
 import { attempt } from "#api/meta/attempt.ts";

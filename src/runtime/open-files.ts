@@ -1,5 +1,4 @@
 /** Reads from `/proc` which files are open. */
-
 import { constants, lstatSync, readdirSync, readlinkSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
 

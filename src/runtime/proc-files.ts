@@ -2,7 +2,6 @@
  * Reads process information from `/proc`. The reads are small and served from memory. Resource errors such as EMFILE are thrown,
  * so that they are not mistaken for an exited process.
  */
-
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { uptime } from "node:os";

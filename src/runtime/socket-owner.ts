@@ -1,5 +1,4 @@
 /** Finds out from /proc whether a socket belongs to the game. */
-
 import { readdir, readlink } from "node:fs/promises";
 import { allPids, environmentOf, readStat } from "./proc-files.ts";
 

@@ -1,5 +1,4 @@
 /** Converts a GameServer to its SDK protocol message. */
-
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,5 +1,4 @@
 /** Tells whether a start script has died of its own `kill 0`, which destroys its game's exit code. */
-
 import { readdirSync, readlinkSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
 import { childrenOf } from "#runtime/games/process-tree.ts";

@@ -1,5 +1,4 @@
 /** The filter `freeSeats` of `ListMatches`. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import { memberOf } from "#api/meta/json.ts";

@@ -1,5 +1,4 @@
 /** Builds the `Match` messages of responses. */
-
 import { create } from "@bufbuild/protobuf";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

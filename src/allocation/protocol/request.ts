@@ -1,5 +1,4 @@
 /** Converts between `AllocationRequest` messages and GameServerAllocation objects. */
-
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import {

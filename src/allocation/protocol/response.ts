@@ -1,5 +1,4 @@
 /** Converts between `AllocationResponse` messages and the status of a GameServerAllocation. */
-
 import { create } from "@bufbuild/protobuf";
 import type {
   GameServerAllocation,

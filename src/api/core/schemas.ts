@@ -1,5 +1,4 @@
 /** OpenAPI definitions of the built-in Kubernetes types: their structure, without descriptions and defaults. */
-
 import { createRequire } from "node:module";
 import { memberOf } from "#api/meta/json.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../meta/json.ts";

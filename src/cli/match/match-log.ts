@@ -1,5 +1,4 @@
 /** The output of one match, on either kind of cluster. */
-
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";

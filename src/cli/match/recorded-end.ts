@@ -1,5 +1,4 @@
 /** Adds what the records say to the error for a match that the match service has forgotten. */
-
 import { oneLine } from "#api/meta/printable.ts";
 import { StatusError } from "#api/meta/status.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";

@@ -1,5 +1,4 @@
 /** The checks of Agones' and Kubernetes' versions, and of the Pod layout that depends on them. */
-
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { attempt } from "#api/meta/attempt.ts";
 import { blocker, type Finding, nameOf, warning } from "./finding.ts";

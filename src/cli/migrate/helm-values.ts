@@ -1,5 +1,4 @@
 /** Reads Helm values from a release's Secret or from files. Values can hold private keys, so errors never quote them. */
-
 import { gunzipSync } from "node:zlib";
 import type { Secret } from "#api/core/resources.ts";
 import { attempt } from "#api/meta/attempt.ts";

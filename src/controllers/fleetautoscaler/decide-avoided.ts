@@ -1,5 +1,4 @@
 /** A fleet as a policy sees it, and which of its servers are no buffer. */
-
 import type { AggregatedStatus } from "#api/agones/common.ts";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";

@@ -1,5 +1,4 @@
 /** Feeds each adaptive buffer with what its fleet's servers do. Fleets without one cost a map lookup for each event. */
-
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";

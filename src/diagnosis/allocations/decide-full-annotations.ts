@@ -1,5 +1,4 @@
 /** Servers whose annotations leave no room for those of another request. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";

@@ -1,5 +1,4 @@
 /** How many of each fleet's recent matches failed, and whether that is enough to be the headline. */
-
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { failureLine } from "#api/core/pod-failure.ts";

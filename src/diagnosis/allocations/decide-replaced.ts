@@ -1,5 +1,4 @@
 /** Servers whose matches have all been replaced. A caller's report may be wrong, so nothing ends them. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { listed, namespaceFlag } from "#api/meta/wording.ts";
 import { isWhollyReplaced } from "#rules/match/marks.ts";

@@ -1,5 +1,4 @@
 /** Why a group of requests got no server. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { listed, namespaceFlag } from "#api/meta/wording.ts";

@@ -1,5 +1,4 @@
 /** What may cost players their matches, although it need not do so now. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ExpiringCredential } from "#api/allocation/coordination.ts";
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";

@@ -1,5 +1,4 @@
 /** Finds what needs attention. It uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
-
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";

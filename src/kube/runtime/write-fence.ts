@@ -1,5 +1,4 @@
 /** Stops a process from writing once it can no longer be sure that it leads. */
-
 import type { Clock } from "#runtime/clock.ts";
 import { unlessAborted } from "#runtime/runnable.ts";
 import type { Transport } from "../transport/transport.ts";

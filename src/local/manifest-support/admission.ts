@@ -1,5 +1,4 @@
 /** Returns the local cluster's warnings to whoever applies a manifest. It rejects only an unsafe `--players-command`. */
-
 import { isDeepStrictEqual } from "node:util";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { gameContainer } from "#api/agones/gameserver/containers.ts";

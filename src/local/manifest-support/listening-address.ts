@@ -1,5 +1,4 @@
 /** Decides whether players who are sent to an address reach the sockets on its port. */
-
 import { isIP, SocketAddress } from "node:net";
 import { networkInterfaces } from "node:os";
 import { attempt } from "#api/meta/attempt.ts";

@@ -1,5 +1,4 @@
 /** Finds the games that hold a gRPC stream to the node agent. It reads the agent's journal. */
-
 import { join } from "node:path";
 import { SIDECAR_NAME } from "#api/agones/constants.ts";
 import { readHandlerStates } from "#cluster/node/state/state-folder.ts";

@@ -2,7 +2,6 @@
  * Local sockets are named by a file path. On Windows, the path stands for a named pipe. A pipe is not protected by the folder's
  * permissions, so requests on it carry the token from the file `token` in that folder.
  */
-
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";

@@ -1,5 +1,4 @@
 /** Reads certificates, and their names as a TLS handshake carries them. */
-
 import { X509Certificate } from "node:crypto";
 import { attempt } from "#api/meta/attempt.ts";
 

@@ -1,5 +1,4 @@
 /** Turns an API server's rejection of a manifest into problems with a position, a value and a suggestion. */
-
 import { shownValue } from "#api/agones/schema/type-error.ts";
 import { canonicalQuantities } from "#api/core/quantities.ts";
 import { attempt } from "#api/meta/attempt.ts";

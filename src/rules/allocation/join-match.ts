@@ -1,5 +1,4 @@
 /** Whether one particular match takes a party, and what that changes on its server. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";

@@ -1,5 +1,4 @@
 /** Tells selectors that name one running match from those that describe a kind of server. */
-
 import { FLEET_LABEL, GROUP, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type {

@@ -1,5 +1,4 @@
 /** Which of two servers a list of priorities prefers. */
-
 import type { Priority } from "#api/agones/common.ts";
 import { counterRoom, listRoom } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,5 +1,4 @@
 /** Why one server has not become Ready, from the server and its Pod. */
-
 import { ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
 import { gameContainer } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

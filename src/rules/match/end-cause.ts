@@ -1,5 +1,4 @@
 /** What is stored about the end of a match, for allocators. They watch no running Pods, and may miss versions of a server. */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { ENDED_BY_ANNOTATION, storedEndReason } from "#api/endings/end-reason.ts";

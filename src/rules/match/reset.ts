@@ -1,5 +1,4 @@
 /** The transition to a server's next run, and the record of replaced metadata that it needs. */
-
 import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { attempt } from "#api/meta/attempt.ts";

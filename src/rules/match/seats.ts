@@ -2,7 +2,6 @@
  * The record of held seats: the list values that an allocation named with `holdSeconds`, and whose players have not arrived since.
  * It contains no times, because only the SDK server's clock decides when a hold ends.
  */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { attempt } from "#api/meta/attempt.ts";

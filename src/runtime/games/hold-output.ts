@@ -1,5 +1,4 @@
 /** Keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher. `runner/output.go` has the same rules. */
-
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
 import type { Clock } from "../clock.ts";

@@ -1,5 +1,4 @@
 /** Decides how an SDK call changes a counter. */
-
 import type { CounterStatus } from "#api/agones/common.ts";
 import { counterLimit, withCount } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -2,7 +2,6 @@
  * Rewrites a change that the game made before it saw an allocation, so that the result is as if the change had come first.
  * The allocation has succeeded, though, so its values stay even if they exceed a capacity that the game had set.
  */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { max } from "#api/meta/int64.ts";
 import type { Requested, RequestedType } from "#rules/match/requested.ts";

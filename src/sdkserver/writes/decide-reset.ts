@@ -8,7 +8,6 @@
  * - A decrement or a deletion takes effect, unless the game has read a counter or a list since. The game can always delete a value
  *   that it has appended.
  */
-
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { max, min } from "#api/meta/int64.ts";
 import { readMatch } from "#rules/match/read.ts";

@@ -1,5 +1,4 @@
 /** Server-side apply as a pure function of the live object and the applied configuration. */
-
 import { isJsonObject, type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import { LAST_APPLIED } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";

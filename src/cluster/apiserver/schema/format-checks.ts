@@ -2,7 +2,6 @@
  * `format`. Strings are checked for the formats below, with or without dashes; other formats are ignored, as in
  * Kubernetes. `int32` is checked only for built-in types, since CRD schemas state their ranges explicitly.
  */
-
 import { isIPv4, isIPv6 } from "node:net";
 import { IsDate } from "typebox/format";
 import { typeInvalid } from "#api/meta/field.ts";

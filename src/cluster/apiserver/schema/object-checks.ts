@@ -1,5 +1,4 @@
 /** Members of an object: counts, unknown members, each member's own schema, `required`, and the type of embedded resources. */
-
 import { child, type FieldError, invalid, required } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import { countChecks } from "./array-checks.ts";

@@ -1,5 +1,4 @@
 /** Table cells for Services and Endpoints. */
-
 import { isJsonObject, type JsonObject, objectsOf, valueAt } from "#api/meta/json.ts";
 import { textsOf } from "../crd/definition.ts";
 import { textOf } from "./table.ts";
