@@ -71,6 +71,7 @@ test("the agent's pipe requires the token, and rejects every request while there
     endedPods: vi.fn(),
     identity: vi.fn(),
     openLog: vi.fn(),
+    sessionFor: vi.fn(),
     stop: vi.fn(),
   });
   const stop = new AbortController();

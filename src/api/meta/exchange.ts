@@ -1,4 +1,5 @@
 /** Transport-independent request and response types, shared by the embedded API server and the `kube` transports. */
+import type { Duplex } from "node:stream";
 import type { JsonObject, JsonValue } from "./json.ts";
 import type { WatchEvent } from "./object.ts";
 
@@ -62,7 +63,15 @@ export interface BytesResponse {
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
 }
 
-export type ApiResponse = JsonResponse | WatchResponse | BytesResponse;
+/** The connection continues in another protocol, whose bytes go to and come from `stream`. */
+export interface UpgradeResponse {
+  readonly type: "upgrade";
+  readonly status: 101;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly stream: Duplex;
+}
+
+export type ApiResponse = JsonResponse | WatchResponse | BytesResponse | UpgradeResponse;
 
 /** The embedded API server's request handler. Errors are returned as `Status` responses, never thrown. */
 export type ApiHandler = (request: ApiRequest) => Promise<ApiResponse>;

@@ -37,6 +37,7 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
+const STREAM_PATH = /^[^?]*\/pods\/[^/?]+\/(exec|attach)(\?|$)/;
 const ADMINISTRATOR: UserInfo = { username: "admin", groups: ["system:masters", "system:authenticated"] };
 
 export function createHttpServer(handler: ApiHandler, options: HttpServerOptions): HttpServer {
@@ -46,6 +47,7 @@ export function createHttpServer(handler: ApiHandler, options: HttpServerOptions
   const open = (served: ApiHandler, guard: HeaderGuard, tls?: KeyAndCertificate): ApiListener["server"] => {
     const listener = createApiListener(served, {
       guard: ({ headers }) => guard(headers) ?? user,
+      mayUpgrade: ({ method, url = "" }) => method === "GET" && STREAM_PATH.test(url),
       ...(tls && { tls: { key: tls.key, cert: tls.certificate } }),
       clock,
       log,

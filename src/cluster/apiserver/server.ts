@@ -32,6 +32,7 @@ import { serveObject } from "./serve/object.ts";
 import { pathNotFound, type ResourceRequest, type ServerContext, statusWithWarnings } from "./serve/server-context.ts";
 import { serveSubresource } from "./serve/subresource.ts";
 import type { PodLogs } from "./subresources/log.ts";
+import type { OpenPodStream } from "./subresources/streams.ts";
 import { AdmissionChain } from "./write/admission.ts";
 import type { MaybePromise } from "./write/transact.ts";
 
@@ -47,6 +48,8 @@ export interface ApiServerOptions {
   readonly version: string;
   /** If absent, `pods/log` returns 503. */
   readonly podLogs?: PodLogs;
+  /** If absent, `pods/exec` and `pods/attach` return 503. */
+  readonly openPodStream?: OpenPodStream;
   /** Rejects with `StoreError` if the store cannot write. */
   readonly probeStore?: () => Promise<void> | undefined;
   /** In [0, 1); for generated names and the length of watches. */
@@ -73,6 +76,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     registry,
     snapshots: new Snapshots(clock, uid),
     podLogs: options.podLogs,
+    openPodStream: options.openPodStream,
   };
   const documents = new NonResourcePaths(registry, options.groups, options.version);
   const started = Promise.withResolvers<void>();

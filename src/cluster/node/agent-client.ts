@@ -1,17 +1,20 @@
-/** Client of the node agent's socket, used by the supervisor, the API server's `pods/log` and the CLI. */
+/** Client of the node agent's socket, used by the supervisor, the API server and the CLI. */
 
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { type IncomingMessage, type RequestOptions, request } from "node:http";
+import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from "node:http";
+import type { Duplex } from "node:stream";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { UpgradeResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, parseJson } from "#api/meta/json.ts";
-import { type Status, StatusError, statusError } from "#api/meta/status.ts";
+import { badRequest, isNotFound, type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isNotListening } from "#net/http/socket-probe.ts";
 import type { AgentIdentity, ContainerInfo, Keep } from "./agent-server.ts";
 import type { EndedPod } from "./logs/ended-logs.ts";
 import { type LogPiece, readFrames } from "./logs/log-frames.ts";
 import type { PodLogQuery } from "./logs/pod-log.ts";
+import type { StreamQuery } from "./streams/sessions.ts";
 
 export interface AgentClient {
   /** `undefined` if no agent is listening. Rejects with `AgentSilentError`. */
@@ -23,6 +26,13 @@ export interface AgentClient {
   matches(): Promise<readonly LoggedMatch[]>;
   /** Rejects with `StatusError` if the log does not exist or, as ServiceUnavailable, if no agent is listening. */
   logs(query: PodLogQuery, signal?: AbortSignal): Promise<AsyncIterable<LogPiece>>;
+  /** Passes on a client's WebSocket handshake. Rejects with `StatusError`. */
+  openStream(
+    kind: StreamQuery["kind"],
+    query: URLSearchParams,
+    handshake: OutgoingHttpHeaders,
+    signal: AbortSignal,
+  ): Promise<UpgradeResponse>;
   /**
    * Resolves when the request is accepted. The agent then stops its game servers (`none`) or leaves them running, and exits.
    * With `now`, they are killed without a grace period. With `upgrade`, it rejects with `Conflict` if a game has just begun a match.
@@ -41,17 +51,22 @@ const ENDED: ReadonlySet<unknown> = new Set(["ECONNRESET", "EPIPE"]);
 
 const isGone = (error: unknown): boolean => isNotListening(error) || ENDED.has((error as NodeJS.ErrnoException).code);
 
+function unavailableIfGone(error: unknown): never {
+  throw isGone(error) ? statusError("ServiceUnavailable", "the node agent is not available yet") : error;
+}
+
 /** `silenceMs` is the response timeout. It can be short, because the agent responds from memory. */
 export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}): AgentClient {
   const call = async (
     method: string,
     path: string,
     limits: Pick<RequestOptions, "signal" | "timeout"> = { timeout: silenceMs },
+    headers: OutgoingHttpHeaders = {},
   ): Promise<IncomingMessage> => {
     const token = await socketToken(socketPath);
     const socket: RequestOptions & { readonly servername: string } = {
       socketPath: socketAddress(socketPath),
-      headers: token ? { authorization: `Bearer ${token}` } : {},
+      headers: { ...headers, ...(token && { authorization: `Bearer ${token}` }) },
       // Without a name, Node compiles a large regular expression to derive one.
       servername: "",
       agent: false,
@@ -62,6 +77,10 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
     );
     // Errors reach the caller through the response. A later one must not become an uncaught exception.
     call.on("error", () => {});
+    call.on("upgrade", (response: IncomingMessage, stream: Duplex, head: Buffer) => {
+      stream.on("error", () => {}).unshift(head);
+      call.emit("response", response);
+    });
     call.end();
     const [response] = (await once(call, "response")) as [IncomingMessage];
     if ((response.statusCode ?? 500) < 300) return response;
@@ -85,10 +104,16 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
     matches: async () => (await json("/matches")) as readonly LoggedMatch[],
     logs: async (query, signal) => {
       const path = `/logs?${new URLSearchParams(parametersOf(query))}`;
-      const response = await call("GET", path, { signal }).catch((error: unknown) => {
-        throw isGone(error) ? statusError("ServiceUnavailable", "the node agent is not available yet") : error;
+      return readFrames(await call("GET", path, { signal }).catch(unavailableIfGone));
+    },
+    openStream: async (kind, query, handshake, signal) => {
+      const { headers, socket } = await call("GET", `/${kind}?${query}`, { signal }, handshake).catch((error) => {
+        if (!isNotFound(error)) return unavailableIfGone(error);
+        throw badRequest(
+          `the node agent is from an earlier release, and cannot serve ${kind}. \`stadion status\` shows what its upgrade waits for.`,
+        );
       });
-      return readFrames(response);
+      return { type: "upgrade", status: 101, headers: headers as Record<string, string>, stream: socket };
     },
     stop: async (keep, { now = false, upgrade = false } = {}) => {
       await textOf(await call("POST", `/stop?keep=${keep}&now=${now}&upgrade=${upgrade}`));

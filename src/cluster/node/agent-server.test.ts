@@ -20,6 +20,7 @@ test("recreates a deleted socket with mode 0600", async () => {
     matches: async () => [],
     endedPods: async () => [],
     openLog: () => Promise.reject(new Error("no log")),
+    sessionFor: () => async () => 0,
     stop: () => {},
     tryClose: () => false,
     clock,

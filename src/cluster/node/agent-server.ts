@@ -6,13 +6,14 @@
  *     GET  /ended                    every deleted pod whose logs are kept, newest first
  *     GET  /matches                  every match whose log is kept, running or ended
  *     GET  /logs?namespace&pod&…     the log for a `PodLogQuery`, framed by `log-frames.ts`; errors are a Kubernetes `Status`
+ *     GET  /exec?…, /attach?…        a WebSocket for a `StreamQuery` (`streams/channels.ts`)
  *     POST /stop?keep=servers|none   responds, then shuts down gracefully; `keep=none&now=true` ends the grace periods
  */
 
 import { once } from "node:events";
 import { chmod, rm } from "node:fs/promises";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import { Readable } from "node:stream";
+import { addAbortSignal, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
@@ -23,11 +24,14 @@ import { socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
 import { allowPausedReader } from "#net/http/peer-limits.ts";
 import { createTimedServer } from "#net/http/peer-timeouts.ts";
 import { isSocketListening } from "#net/http/socket-probe.ts";
+import { serveUpgrades } from "#net/http/upgrades.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { EndedPod } from "./logs/ended-logs.ts";
 import { type LogPiece, writeFrames } from "./logs/log-frames.ts";
 import type { PodLogQuery } from "./logs/pod-log.ts";
+import { type Session, serveSession } from "./streams/channels.ts";
+import type { StreamQuery } from "./streams/sessions.ts";
 
 export type Keep = "servers" | "none";
 
@@ -74,6 +78,7 @@ export interface AgentServerOptions {
   readonly endedPods: () => Promise<readonly EndedPod[]>;
   readonly matches: () => Promise<readonly LoggedMatch[]>;
   readonly openLog: (query: PodLogQuery, signal: AbortSignal) => Promise<AsyncIterable<LogPiece>>;
+  readonly sessionFor: (query: StreamQuery) => Session;
   readonly tryClose?: (() => boolean) | undefined;
   readonly stop: (keep: Keep, now: boolean) => void;
   readonly clock: Clock;
@@ -100,6 +105,9 @@ export function createAgentServer(options: AgentServerOptions): Runnable {
     ready: () => listening.promise,
     run: async (signal) => {
       const server = createTimedServer(options.clock, (request, response) => void handle(request, response, options));
+      serveUpgrades(server);
+      // `closeAllConnections` leaves these out.
+      server.on("upgrade", (_, socket) => addAbortSignal(AbortSignal.any([signal]), socket));
       try {
         await listenAlone(server, options.socketPath);
         listening.resolve();
@@ -144,6 +152,10 @@ async function handle(request: IncomingMessage, response: ServerResponse, option
         return reply(response, 200, await options.matches());
       case "GET /logs":
         return await sendLog(response, logQuery(url.searchParams), options);
+      case "GET /exec":
+        return await serveSession(response, options.sessionFor(streamQuery("exec", url.searchParams)));
+      case "GET /attach":
+        return await serveSession(response, options.sessionFor(streamQuery("attach", url.searchParams)));
       case "POST /stop": {
         const keep = keepOf(url.searchParams.get("keep") ?? "servers");
         const now = keep === "none" && url.searchParams.get("now") === "true";
@@ -185,6 +197,21 @@ function reply(response: ServerResponse, status: number, value: unknown): void {
 function keepOf(text: string): Keep {
   if (text === "servers" || text === "none") return text;
   throw badRequest(`keep must be servers or none, not ${JSON.stringify(text)}`);
+}
+
+function streamQuery(kind: StreamQuery["kind"], query: URLSearchParams): StreamQuery {
+  const flag = (name: string): boolean => query.get(name) === "true";
+  return {
+    kind,
+    namespace: query.get("namespace") ?? "",
+    pod: query.get("pod") ?? "",
+    container: query.get("container") ?? "",
+    command: query.getAll("command"),
+    stdin: flag("stdin"),
+    stdout: flag("stdout"),
+    stderr: flag("stderr"),
+    tty: flag("tty"),
+  };
 }
 
 function logQuery(query: URLSearchParams): PodLogQuery {

@@ -40,6 +40,7 @@ import { createProcessRuntime } from "./process/process-runtime.ts";
 import { removeStopReport, shutDownPods } from "./shutdown.ts";
 import { type DescribeServer, LogKeepingStore } from "./state/pod-store.ts";
 import { openStateFolder, type StateFolder } from "./state/state-folder.ts";
+import { sessionFor } from "./streams/sessions.ts";
 
 export interface NodeAgentOptions {
   readonly client: Client;
@@ -177,6 +178,7 @@ class ProcessNodeAgent implements NodeAgent {
         ...(this.#isStoppingPods && { stopping: true }),
       }),
       openLog: (query, gone) => (query.matchUid ? openMatchLog : openPodLog)(query, logSources, gone),
+      sessionFor: (query) => sessionFor(query, logSources),
       tryClose: this.#options.tryClose,
       stop: (keep, now) => {
         if (!this.#isStoppingPods) this.#keep = keep;

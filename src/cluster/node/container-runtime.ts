@@ -3,6 +3,7 @@ import type { Container, Pod } from "#api/core/pod.ts";
 import type { Launch, ReportRun } from "#api/core/supervision.ts";
 import type { PortCondition } from "#runtime/wait-for-port.ts";
 import type { ExecResult, RunContact } from "./process/process-host.ts";
+import type { Spawned, Stdio } from "./process/spawn.ts";
 
 export interface ContainerEnd {
   readonly exitCode: number;
@@ -20,6 +21,9 @@ export type ExecCommand = (
   command: readonly string[],
   options: { readonly expand: boolean; readonly signal: AbortSignal },
 ) => Promise<ExecResult>;
+
+/** Starts a user's command in the same way. The stop rules do not see it. */
+export type StartCommand = (command: readonly string[], stdio: Stdio) => Promise<Spawned>;
 
 /** What is kept of the order that started a process. */
 export type LaunchSettings = Omit<Launch, "replacements">;
@@ -45,6 +49,9 @@ export interface LiveContainer {
   /** After `ended`, kills the processes that the container left behind. */
   killStrays?(): Promise<void> | undefined;
   readonly exec?: ExecCommand;
+  readonly startCommand?: StartCommand;
+  /** Writes one line to the process's standard input. Rejects if it was not written. */
+  write?(line: Uint8Array): Promise<void>;
   /** The PID of the container's main process, if it has one. */
   pid?(): number | undefined;
   /** The ports, such as `UDP/7000`, that another program had when the process started. */
@@ -66,7 +73,7 @@ export interface LiveContainer {
 }
 
 /** A container that has all it needs, and whose process waits for an order. It leaves no trace for the next agent. */
-export interface IdleContainer extends Pick<LiveContainer, "id" | "exec"> {
+export interface IdleContainer extends Pick<LiveContainer, "id" | "exec" | "startCommand"> {
   /** Never rejects. */
   start(launch: Launch): Promise<LiveContainer | ContainerEnd>;
 }

@@ -60,6 +60,7 @@ export async function openEmbeddedApi(options: EmbeddedApiOptions): Promise<Embe
     objects,
     probeStore: () => store.probe?.(),
     podLogs: { open: ({ signal, ...query }) => openReconnectingLog(agent, query, { clock, signal }) },
+    openPodStream: agent.openStream,
   });
   return {
     handler: server.handler,

@@ -6,6 +6,7 @@ import {
   type Server as TlsServer,
 } from "node:https";
 import type { Socket } from "node:net";
+import { addAbortSignal } from "node:stream";
 import type { ApiHandler, ApiRequest, JsonResponse, Method, UserInfo } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, type Status, StatusError, statusError } from "#api/meta/status.ts";
@@ -17,6 +18,7 @@ import { PeerTimeouts } from "./peer-timeouts.ts";
 import { readBody } from "./read-body.ts";
 import { refuseMalformed } from "./refuse-malformed.ts";
 import { respond } from "./respond.ts";
+import { serveUpgrades } from "./upgrades.ts";
 
 /** Authenticates a request before its body is read. Returns the user or a rejection. */
 export type Guard = (request: IncomingMessage) => UserInfo | StatusError;
@@ -27,6 +29,8 @@ export interface ApiListenerOptions {
   readonly tls?: TlsOptions;
   /** With `tls`, also serves HTTP/2. It suits handlers whose responses are not streams. */
   readonly http2?: boolean;
+  /** The requests for another protocol that the handler may accept. Others are served as ordinary requests. */
+  readonly mayUpgrade?: (request: IncomingMessage) => boolean;
   /** Maximum body size. Defaults to 3 MiB, as in Kubernetes. */
   readonly maxBodyBytes?: number;
   /** Once aborted, each connection closes after its next response, so that clients move before the listener closes. */
@@ -61,10 +65,12 @@ export function createApiListener(handler: ApiHandler, options: ApiListenerOptio
     });
   };
   const bothProtocols = { ALPNCallback: protocolChooser(draining), maxHeaderSize: MAX_HEADER_BYTES };
+  const shared = { shouldUpgradeCallback: options.mayUpgrade };
   const server = tls
     ? // Trust only explicitly configured client CAs. Loading the default CAs would take 25 ms.
-      createTlsServer({ minVersion: "TLSv1.2", ca: [], ...(http2 && bothProtocols), ...tls }, answer)
-    : createServer(answer);
+      createTlsServer({ minVersion: "TLSv1.2", ca: [], ...shared, ...(http2 && bothProtocols), ...tls }, answer)
+    : createServer(shared, answer);
+  if (options.mayUpgrade) serveUpgrades(server);
   if (http2) server.maxHeadersCount = MAX_HEADERS;
   server.on("clientError", refuseMalformed);
   const timeouts = new PeerTimeouts(API_LIMITS, clock);
@@ -155,8 +161,9 @@ async function exchange(listener: Exchange, incoming: IncomingMessage, response:
   }
   const answer = await listener.handler(request);
   partWhenClosing();
-  if (answer.type === "watch" || (answer.type === "bytes" && !(answer.body instanceof Uint8Array)))
+  if (answer.type === "bytes" ? !(answer.body instanceof Uint8Array) : answer.type !== "json")
     listener.streams.add(gone);
+  if (answer.type === "upgrade") addAbortSignal(gone.signal, answer.stream);
   if (!response.destroyed) await respond(response, answer);
 }
 

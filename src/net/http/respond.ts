@@ -4,6 +4,7 @@ import type { ServerResponse } from "node:http";
 import type { ApiResponse, BytesResponse, JsonResponse, WatchResponse } from "#api/meta/exchange.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { allowPausedReader } from "./peer-limits.ts";
+import { respondUpgrade } from "./upgrades.ts";
 
 /** The response for an unknown path. */
 export const pageNotFound: BytesResponse = {
@@ -27,6 +28,8 @@ export async function respond(response: ServerResponse, apiResponse: ApiResponse
       return respondBytes(response, apiResponse);
     case "watch":
       return respondWatch(response, apiResponse);
+    case "upgrade":
+      return respondUpgrade(response, apiResponse);
   }
 }
 

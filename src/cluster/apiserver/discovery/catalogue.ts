@@ -30,8 +30,10 @@ const autoscalingScale = { group: "autoscaling", version: "v1", kind: "Scale" };
 /** Subresources of built-ins besides status. */
 const builtinSubresources: Readonly<Record<string, readonly CatalogueEntry[]>> = {
   pods: [
+    subresource("pods/attach", "PodAttachOptions", true, ["create", "get"]),
     subresource("pods/binding", "Binding", true, ["create"]),
     subresource("pods/eviction", "Eviction", true, ["create"], policyEviction),
+    subresource("pods/exec", "PodExecOptions", true, ["create", "get"]),
     subresource("pods/log", "Pod", true, ["get"]),
   ],
   namespaces: [subresource("namespaces/finalize", "Namespace", false, ["update"])],

@@ -10,12 +10,14 @@ import type { ResourcePath } from "../request/path.ts";
 import type { ResourceRegistry } from "../resources/registry.ts";
 import type { ServedResource } from "../resources/served-resource.ts";
 import type { PodLogs } from "../subresources/log.ts";
+import type { OpenPodStream } from "../subresources/streams.ts";
 import type { Requester, Writing, Written } from "../write/context.ts";
 
 /** Dependencies for serving stored resources. */
 export interface ServerContext extends Writing, Listing, Watching {
   readonly registry: ResourceRegistry;
   readonly podLogs: PodLogs | undefined;
+  readonly openPodStream: OpenPodStream | undefined;
 }
 
 /** A request that was matched to a stored resource. */

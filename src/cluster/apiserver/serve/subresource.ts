@@ -13,6 +13,7 @@ import { bindPod } from "../subresources/binding.ts";
 import { spendDisruption } from "../subresources/eviction.ts";
 import { endedPodLog, podLog } from "../subresources/log.ts";
 import { scaledTo, scaleOf } from "../subresources/scale.ts";
+import { podStream, type StreamKind } from "../subresources/streams.ts";
 import { deleteObject, deleteRequestOf } from "../write/delete.ts";
 import { readPatch } from "../write/patch.ts";
 import type { MaybePromise } from "../write/transact.ts";
@@ -43,10 +44,12 @@ export function serveSubresource(context: ServerContext, target: ResourceRequest
     case "/pods/log":
       return log(context, target);
     case "/pods/exec":
+      return stream(context, target, "exec");
     case "/pods/attach":
+      return stream(context, target, "attach");
     case "/pods/ephemeralcontainers":
       throw badRequest(
-        "exec, attach, cp and debug are not supported on the local cluster: containers are processes on this machine. Run the command directly, or use `kubectl logs`.",
+        "debug is not supported on the local cluster: containers are processes on this machine. Use `kubectl exec`.",
       );
     case "/pods/portforward":
       throw badRequest(
@@ -133,6 +136,14 @@ async function evict(context: ServerContext, target: ResourceRequest): Promise<A
     dryRun: dryRun || dry,
   });
   return statusWithWarnings({ kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 });
+}
+
+function stream(context: ServerContext, target: ResourceRequest, kind: StreamKind): Promise<ApiResponse> {
+  const { request, path, resource } = target;
+  if (request.method !== "GET" && request.method !== "POST") throw methodNotAllowed();
+  const pod = storedAt(context, resource, path).object;
+  if (!context.openPodStream) throw statusError("ServiceUnavailable", `${kind} is not available on this server`);
+  return podStream(context.openPodStream, kind, pod, request);
 }
 
 async function log(context: ServerContext, { request, path, resource }: ResourceRequest): Promise<ApiResponse> {

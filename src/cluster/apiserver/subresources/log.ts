@@ -40,7 +40,7 @@ export async function podLog(
   const { name = "", namespace = "" } = metaOf(pod);
   const container = containerOf(pod, query.get("container") || undefined);
   const request: PodLogRequest = { namespace, pod: name, container, ...selectionOf(query), signal };
-  if (!objectAt(pod, "spec").nodeName) throw badRequest(`pod ${name} does not have a host assigned${whyNoHost(pod)}`);
+  assertHasHost(pod);
   const body = await logs.open(request).catch((error: unknown) => {
     // Its node has not seen it yet.
     if (!isNotFound(error) || request.previous || objectAt(pod, "status").phase !== "Pending") throw error;
@@ -73,13 +73,15 @@ function selectionOf(query: URLSearchParams): Omit<PodLogRequest, "namespace" | 
   };
 }
 
-function whyNoHost(pod: JsonObject): string {
+export function assertHasHost(pod: JsonObject): void {
+  if (objectAt(pod, "spec").nodeName) return;
   const conditions = objectsAt(objectAt(pod, "status"), "conditions");
   const { message } = conditions.find(({ reason }) => reason === "Unschedulable") ?? {};
-  return message === undefined ? "" : `: ${asText(message)}`;
+  const why = message === undefined ? "" : `: ${asText(message)}`;
+  throw badRequest(`pod ${metaOf(pod).name} does not have a host assigned${why}`);
 }
 
-function containerOf(pod: JsonObject, asked: string | undefined): string | undefined {
+export function containerOf(pod: JsonObject, asked: string | undefined): string | undefined {
   const { name } = metaOf(pod);
   const spec = objectAt(pod, "spec");
   const containers = objectsAt(spec, "containers").map((each) => asText(each.name));

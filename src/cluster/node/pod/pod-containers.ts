@@ -37,6 +37,14 @@ export interface PodContainersOptions {
   readonly save: () => Promise<void>;
 }
 
+/** A container as exec and attach see it: one with several runs stays reachable between them. */
+export interface ReachableContainer {
+  /** The latest run. */
+  readonly live: LiveContainer;
+  /** Aborts when the last run has ended. */
+  readonly ended: AbortSignal;
+}
+
 /** The probe result while a pod is paused. */
 const PAUSED: ProbeResult = { ok: true, message: "" };
 
@@ -56,6 +64,7 @@ export class PodContainers {
   readonly #specs: ReadonlyMap<string, Container>;
   readonly #views: Map<string, ContainerView>;
   readonly #live = new Map<string, LiveContainer>();
+  readonly #reachable = new Map<string, { readonly live: LiveContainer; readonly end: AbortController }>();
   readonly #endProbes = new Map<string, () => void>();
   /** The lifecycle hook that is running, by container. */
   readonly #hooks = new Map<string, AbortController>();
@@ -100,6 +109,21 @@ export class PodContainers {
 
   takenPortsOf(name: string): readonly string[] {
     return this.#live.get(name)?.takenPorts?.() ?? [];
+  }
+
+  reach(name: string): ReachableContainer | undefined {
+    const found = this.#reachable.get(name);
+    return found && { live: found.live, ended: found.end.signal };
+  }
+
+  /** Ends what users and hooks have started in the containers. A pod may stop between two runs. */
+  endCommands(names: Iterable<string> = this.#reachable.keys()): void {
+    const pod = this.#options.pod();
+    for (const name of names) {
+      this.#reachable.get(name)?.end.abort();
+      this.#reachable.delete(name);
+      if (isSupervised(pod, name)) this.runtimeOf(name).endHooks?.(pod.metadata.uid ?? "", name);
+    }
   }
 
   runtimeOf(name: string): ContainerRuntime {
@@ -246,6 +270,7 @@ export class PodContainers {
   #watch(name: string, live: LiveContainer | IdleContainer): void {
     const container = this.#supervised(name, live);
     this.#live.set(name, container);
+    this.#reachable.set(name, { end: this.#reachable.get(name)?.end ?? new AbortController(), live: container });
     if (this.#detached) {
       if (this.handlerNames.has(name)) container.stop();
       return;
@@ -346,7 +371,7 @@ export class PodContainers {
     const restartCount = (this.#views.get(name)?.restartCount ?? 0) + 1;
     this.#set(name, startsAgain ? { state: NOT_STARTED, restartCount, last } : { state: { kind: "ended", end: last } });
     const { events, pod } = this.#options;
-    if (!startsAgain && isSupervised(pod(), name)) this.runtimeOf(name).endHooks?.(pod().metadata.uid ?? "", name);
+    if (!startsAgain) this.endCommands([name]);
     if (end.exitCode !== 0 && !running?.stopping) {
       const why = end.message ? `: ${end.message}` : "";
       events.failed(pod(), `Container ${name} exited with code ${end.exitCode}${why}`);

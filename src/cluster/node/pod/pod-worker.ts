@@ -14,7 +14,7 @@ import { recordOf, recoverViews } from "../state/recover-pod.ts";
 import type { PodRecord, PodStore } from "../state/state-folder.ts";
 import { decidePod, isComplete, type PodAction, type PodMode, type PodSnapshot } from "./decide-pod.ts";
 import type { ContainerView } from "./decide-restart.ts";
-import { PodContainers, type PodContainersOptions } from "./pod-containers.ts";
+import { PodContainers, type PodContainersOptions, type ReachableContainer } from "./pod-containers.ts";
 import { PodPublisher, type PodWriter } from "./pod-publisher.ts";
 import { podStatus } from "./pod-status.ts";
 
@@ -78,6 +78,10 @@ export class PodWorker {
   /** The PID of the container's main process. */
   pidOf(container: string): number | undefined {
     return this.#containers.pidOf(container);
+  }
+
+  reach(container: string): ReachableContainer | undefined {
+    return this.#containers.reach(container);
   }
 
   takenPortsOf(container: string): readonly string[] {
@@ -207,6 +211,7 @@ export class PodWorker {
   }
 
   #finish(): void {
+    this.#containers.endCommands();
     this.#stopped.resolve();
     if (this.#mode === "delete") {
       // Only the final status shows how the game stopped. The deletion follows once it is stored.

@@ -56,6 +56,7 @@ export function awaitLaunch(idle: IdleContainer, supervision: Supervision): Live
     ended: run(),
     stop: halting("stop"),
     kill: halting("kill"),
+    write: (line) => live?.write?.(line) ?? Promise.reject(new Error("the line was not written: no game is running")),
     pid: () => live?.pid?.(),
     takenPorts: () => live?.takenPorts?.(),
   };

@@ -1,5 +1,5 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
-import { closeSync, constants, existsSync, openSync, writeSync } from "node:fs";
+import { closeSync, constants, openSync, writeSync } from "node:fs";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -33,6 +33,7 @@ import {
   stdinFileOf,
 } from "./process-host.ts";
 import { addNote, logStopSteps, logToRun, noteGame, type RunNote, readNotes } from "./run-files.ts";
+import { RunInput, type WriteResult } from "./run-input.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
 export const KEEPER_NAME = "stadion-keeper";
@@ -86,6 +87,7 @@ export class RunProcess implements HostProcess {
   readonly #log: Logger | undefined;
   readonly #steps: string[] = [];
   readonly #tree: ProcessTree;
+  readonly #input: RunInput;
   /** Aborts when a stop begins, or the run ends. */
   readonly #playing = new AbortController();
   #contact: RunContact | undefined;
@@ -101,6 +103,10 @@ export class RunProcess implements HostProcess {
     this.identity = identity;
     this.#clock = clock;
     this.#log = log;
+    this.#input = new RunInput(
+      (text) => (isAlive(identity) ? writeToPipe(stdinFileOf(runFile), text) : "closed"),
+      clock,
+    );
     this.#tree = {
       first: () => this.mainProcess(),
       exitCode: () => (this.#isHeld() ? (this.#noted("exitCode") ?? TERMINATED) : undefined),
@@ -192,7 +198,7 @@ export class RunProcess implements HostProcess {
       tree: this.#tree,
       clock,
       log,
-      write: (text) => this.#write(text),
+      write: (text) => void this.#input.writeFirst(text),
     });
     await pollUntil(isOver, clock);
     if (isAlive(identity)) sendSignal(identity.pid, "SIGCONT");
@@ -230,7 +236,7 @@ export class RunProcess implements HostProcess {
       isInMatch: async () => this.#contact?.reportGameExit(),
       onGameSeen: (games) => noteGame(this.runFile, games),
       onGameExited: () => void this.#contact?.reportGameExit(),
-      write: (text) => this.#write(text),
+      write: (text) => void this.#input.writeFirst(text),
     }).then(
       () => {
         logToRun(this.runFile, GAME_LOST);
@@ -246,15 +252,8 @@ export class RunProcess implements HostProcess {
     return isAlive(this.identity) ? firstChild(this.identity.pid) : undefined;
   }
 
-  #write(text: string): void {
-    if (!existsSync(stdinFileOf(this.runFile))) return;
-    // Without a reader, a named pipe would block the call.
-    const input = openSync(stdinFileOf(this.runFile), constants.O_WRONLY | constants.O_NONBLOCK);
-    try {
-      writeSync(input, text);
-    } finally {
-      closeSync(input);
-    }
+  write(line: Uint8Array): Promise<void> {
+    return this.#input.write(line);
   }
 
   /** A user may have suspended the whole group, in which case the command still exists. */
@@ -264,6 +263,20 @@ export class RunProcess implements HostProcess {
 
   #noted<K extends keyof RunNote>(key: K): RunNote[K] | undefined {
     return readNotes(this.runFile).find((note) => key in note)?.[key];
+  }
+}
+
+/** An agent without free descriptors waits, as for a full pipe. */
+function writeToPipe(file: string, text: string | Uint8Array): WriteResult {
+  let pipe: number | undefined;
+  try {
+    pipe = openSync(file, constants.O_WRONLY | constants.O_NONBLOCK);
+    writeSync(pipe, Buffer.from(text));
+    return "written";
+  } catch (error) {
+    return ["EAGAIN", "EMFILE", "ENFILE"].includes((error as NodeJS.ErrnoException).code ?? "") ? "full" : "closed";
+  } finally {
+    if (pipe !== undefined) closeSync(pipe);
   }
 }
 

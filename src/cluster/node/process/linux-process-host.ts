@@ -27,6 +27,7 @@ import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
 import { untilOutputIsLogged } from "./output-reader.ts";
 import {
+  commandsFileOf,
   type ExecRequest,
   type ExecResult,
   type HostCapabilities,
@@ -40,7 +41,7 @@ import {
 } from "./process-host.ts";
 import { ProcessStarter } from "./process-starter.ts";
 import { hasLog, readEnd } from "./run-files.ts";
-import { runToExit } from "./spawn.ts";
+import { type Invocation, runToExit, type Spawned, type Stdio, spawnDetached } from "./spawn.ts";
 import { canSwitchUsers, commandAs } from "./switch-user.ts";
 
 /** Variable names that a shell passes to its child unchanged. */
@@ -67,6 +68,11 @@ export interface LinuxProcessHostOptions {
 
 export function createLinuxProcessHost(options: LinuxProcessHostOptions): ProcessHost {
   return new LinuxProcessHost(options);
+}
+
+function invocationOf({ runFile, command, environment, workingDirectory, user }: ExecRequest): Invocation {
+  const marked = { ...environment, [RUN_VARIABLE]: runFile };
+  return { command: commandAs(user, command), environment: marked, workingDirectory };
 }
 
 async function killLeftovers(pids: readonly number[]): Promise<void> {
@@ -131,12 +137,12 @@ class LinuxProcessHost implements ProcessHost {
     });
   }
 
-  exec(
-    { runFile, command, environment, workingDirectory, user }: ExecRequest,
-    signal: AbortSignal,
-  ): Promise<ExecResult> {
-    const marked = { ...environment, [RUN_VARIABLE]: runFile };
-    return runToExit({ command: commandAs(user, command), environment: marked, workingDirectory }, signal, this.#clock);
+  exec(request: ExecRequest, signal: AbortSignal): Promise<ExecResult> {
+    return runToExit(invocationOf(request), signal, this.#clock);
+  }
+
+  startCommand(request: ExecRequest, stdio: Stdio): Promise<Spawned> {
+    return spawnDetached(invocationOf(request), stdio);
   }
 
   canSwitchUsers(): boolean {
@@ -161,7 +167,8 @@ class LinuxProcessHost implements ProcessHost {
       // Until it calls exec, the keeper's child has the same command line, but it leads no group.
       if (keeper?.group === pid) found.set(value, this.#adopt(value, { pid, startTime: keeper.startTime }));
     }
-    await killLeftovers(members.flatMap(({ pid, value }) => (found.has(value) || isHooksFile(value) ? [] : pid)));
+    const live = new Set([...found.keys()].flatMap((runFile) => [runFile, commandsFileOf(runFile)]));
+    await killLeftovers(members.flatMap(({ pid, value }) => (live.has(value) || isHooksFile(value) ? [] : pid)));
     return found;
   }
 
@@ -217,7 +224,7 @@ class LinuxProcessHost implements ProcessHost {
 
   /** Kills every process of the run, and of the runs that wait for a sweep. */
   async killStrays(runFile: string): Promise<void> {
-    const runs = [...this.#toSweep.add(runFile)];
+    const runs = [...this.#toSweep.add(runFile)].flatMap((each) => [each, commandsFileOf(each)]);
     this.#toSweep.clear();
     await killLeftovers((await Promise.all(runs.map((each) => this.#processesOf(each)))).flat());
   }

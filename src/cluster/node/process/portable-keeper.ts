@@ -1,7 +1,7 @@
 /**
  * The parent process of one run of the portable host. Over IPC it receives a `KeeperRequest`, sends a `KeeperResponse` and
  * receives a confirmation. Without the confirmation it kills the command, because the next agent may have missed its record.
- * What arrives on its socket goes to the command's standard input.
+ * What arrives on its socket goes to the command's standard input, or is refused with a `WriteResult`.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -40,7 +40,13 @@ async function run({ runFile, socket, command, environment, workingDirectory, st
   });
   if (child.pid === undefined) throw (await once(child, "error"))[0];
   const input = child.stdin?.on("error", () => {});
-  server.on("connection", (agent) => agent.on("data", (chunk) => input?.write(chunk)));
+  server.on("connection", (agent) =>
+    agent.on("data", (chunk) => {
+      if (!input?.writable) agent.end("closed");
+      else if (input.writableLength > 0) agent.end("full");
+      else input.write(chunk);
+    }),
+  );
   const game = new ChildGame(child, {
     marker: ["STADION_RUN", runFile],
     clock: systemClock,

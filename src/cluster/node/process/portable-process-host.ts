@@ -30,7 +30,8 @@ import {
   type SpawnRequest,
 } from "./process-host.ts";
 import { addNote, hasLog, type KeeperRecord, readEnd, readKeeperRecords } from "./run-files.ts";
-import { runToExit } from "./spawn.ts";
+import { RunInput, type WriteResult } from "./run-input.ts";
+import { runToExit, spawnDetached } from "./spawn.ts";
 
 const KEEPER = import.meta.url.endsWith(".ts") ? "./portable-keeper.ts" : "./portable-keeper.mjs";
 const IS_WINDOWS = process.platform === "win32";
@@ -44,6 +45,7 @@ export function createPortableProcessHost({ clock }: { readonly clock: Clock }):
         throw new SpawnError(`cannot start a process: ${cause.message}`, { cause });
       }),
     exec: (request, signal) => runToExit(request, signal, clock),
+    startCommand: spawnDetached,
     canSwitchUsers: () => false,
     recover: (folder) => recoverRuns(folder, clock),
     endOf: readEnd,
@@ -101,6 +103,15 @@ async function recoverRuns(folder: string, clock: Clock): Promise<ReadonlyMap<st
   return runs;
 }
 
+/** The keeper replies only if it has not written the text. */
+async function sendToKeeper(socket: string, text: string | Uint8Array): Promise<WriteResult> {
+  const reply = await connect(socketAddress(socket))
+    .end(text)
+    .toArray()
+    .catch(() => ["closed"]);
+  return (reply.join("") || "written") as WriteResult;
+}
+
 function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promise<unknown>, clock: Clock): HostProcess {
   const { keeperPid, mainPid, socket } = record;
   let isRunning = true;
@@ -118,15 +129,13 @@ function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promis
     killedBy ??= signal;
     killTree(IS_WINDOWS ? mainPid : keeperPid);
   };
-  const write = (text: string): void => {
-    const keeper = connect(socketAddress(socket));
-    keeper.on("error", () => {}).end(text);
-  };
+  const input = new RunInput((text) => sendToKeeper(socket, text), clock);
   return {
     runFile,
     identity: { pid: keeperPid, startTime: socket },
     ended,
     mainProcess: () => (isRunning ? mainPid : undefined),
+    write: (line) => input.write(line),
     kill: () => kill("SIGKILL"),
     stop: (request) => {
       const { signal = "SIGTERM", command = [] } = request;
@@ -135,7 +144,7 @@ function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promis
       if (record.runFile === runFile && !IS_WINDOWS) {
         addNote(runFile, { stop: request });
         sendSignal(keeperPid, "SIGTERM");
-      } else if (command.length > 0) write(`${command.join("\n")}\n`);
+      } else if (command.length > 0) void input.writeFirst(`${command.join("\n")}\n`);
       else if (IS_WINDOWS) kill(signal);
       else if (signal === "SIGTERM") sendSignal(keeperPid, signal);
       else sendSignal(mainPid, signal);

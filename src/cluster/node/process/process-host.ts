@@ -7,6 +7,7 @@
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
+import type { Spawned, Stdio } from "./spawn.ts";
 
 export interface ProcessUser {
   readonly uid: number;
@@ -62,6 +63,8 @@ export interface HostProcess {
    * `onBypass` is called if a signal to the main process alone would not have reached the game.
    */
   stop(request: StopRequest, onBypass?: () => void): void;
+  /** Writes one line to a run with `stdin`. Rejects if it was not written. */
+  write(line: Uint8Array): Promise<void>;
   /** Does nothing once `ended`. */
   kill(): void;
   /** From now on, the run fails if the process that listens on the port exits and the main process does not. With the target `Command`, it goes on. */
@@ -99,6 +102,8 @@ export interface ProcessHost {
    * processes that it leaves end with the run. Rejects if nothing was started.
    */
   exec(request: ExecRequest, signal: AbortSignal): Promise<ExecResult>;
+  /** Like `exec`, but leaves the command's streams and its end to the caller. */
+  startCommand(request: ExecRequest, stdio: Stdio): Promise<Spawned>;
   /** Kills the processes that left the group of a run that has ended. Otherwise that happens a few seconds later, or never. */
   killStrays?(runFile: string): Promise<void>;
   canSwitchUsers(): boolean;
@@ -130,4 +135,6 @@ export const notesFileOf = (runFile: string): string => `${runFile}.notes`;
 /** Takes the place of the run file for the hooks of a container that has several runs, so that what they start outlasts a run. */
 export const hooksFileOf = (runFile: string): string => runFile.replace(/\.\d+$/, ".hooks");
 export const isHooksFile = (file: string): boolean => file.endsWith(".hooks");
+/** Takes the place of the run file for users' commands, which end with the run but are no part of its game. */
+export const commandsFileOf = (runFile: string): string => `${runFile}.commands`;
 export const contextFileOf = (runFile: string): string => `${runFile}.context`;

@@ -94,7 +94,7 @@ class ProcessRuntime implements ContainerRuntime {
     const startedAt = image.snapshotFolder ? this.#options.clock.now() : undefined;
     if (image.snapshotFolder) request.signal?.throwIfAborted();
     await folder.prune(uid, container.name, run);
-    await saveExecContext(container, prepared, isSupervised(pod, container.name));
+    await saveExecContext(prepared, isSupervised(pod, container.name));
     const hides = image.isWrapper && !container.command?.length;
     const spawn = hides ? { ...prepared, environment: hideLoaderVariables(prepared.environment) } : prepared;
     const id = idOf(uid, container.name, run);
@@ -105,7 +105,7 @@ class ProcessRuntime implements ContainerRuntime {
       saveLaunch(spawn.runFile, order)
         .then((launch) => this.#spawn(request, launched(spawn, order), id, launch))
         .catch((error: Error) => this.#startError(error.message));
-    return { kind: "running", container: { id, exec: containerExec(host, spawn.runFile), start }, startedAt };
+    return { kind: "running", container: { id, ...containerExec(host, spawn.runFile), start }, startedAt };
   }
 
   async #spawn(
@@ -166,7 +166,8 @@ class ProcessRuntime implements ContainerRuntime {
       followGame: (port) => (launch?.stopTarget ? undefined : process.followGame?.(port)),
       setContact: (contact) => process.setContact?.(contact),
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
-      exec: containerExec(this.#options.host, process.runFile),
+      ...containerExec(this.#options.host, process.runFile),
+      write: (line) => process.write(line),
       pid: () => process.mainProcess(),
       takenPorts: () => readNotes(process.runFile).find((note) => note.takenPorts)?.takenPorts,
       waitForPort: async (condition) => {

@@ -25,7 +25,7 @@ export interface Spawned {
   readonly exited: Promise<number>;
 }
 
-type Stdio = readonly (IOType | number)[];
+export type Stdio = readonly (IOType | number)[];
 
 const MAX_OUTPUT_CHARS = 1024;
 /** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */

@@ -8,7 +8,7 @@
  *     <folder>/pods/<uid>@<container>.work/        where its processes start, unless its image says otherwise
  *     <folder>/pods/<uid>@<container>.work/build/  its copy of a copied build (`BuildCopies`)
  *     <folder>/pods/<uid>@<container>.<run>.stdin  named pipe, for `stdin: true`
- *     <folder>/pods/<uid>@<container>.<run>.context  environment for exec probes and hooks
+ *     <folder>/pods/<uid>@<container>.<run>.context  environment for probes, hooks and users' commands
  *     <folder>/pods/<uid>@<container>.<run>.launch  the order that started it, without the parameters
  *     <folder>/pods/<uid>@<container>.<run>.notes  which process is the game, and how far its stop has come
  *     <folder>/pods/<uid>@<container>.<run>.game   that process's ID, for the keeper
