@@ -158,3 +158,18 @@ test("the next agent can write to a run's input, and send it another signal than
   adopted?.stop({ signal: "SIGINT" });
   expect(await adopted?.ended).toMatchObject({ exitCode: 7 });
 });
+
+test("writes lines to an adopted run, and holds no more for one that does not read", async () => {
+  const run = await start({ ...request('read line; echo "got $line"; exec sleep 100'), stdin: true });
+  const clock = { ...systemClock, monotonic: () => 100 * systemClock.monotonic() };
+  const adopted = (await createPortableProcessHost({ clock }).recover(folder)).get(runFile) as HostProcess;
+  await adopted.write(Buffer.from("hello\n"));
+  await eventually(() => expect(log()).toBe("got hello\n"));
+  const flood = async (): Promise<void> => {
+    for (let count = 0; count < 1000; count++) await adopted.write(Buffer.alloc(4096, "\n"));
+  };
+  await expect(flood()).rejects.toThrow("input has been full");
+  run.kill();
+  await run.ended;
+  await expect(adopted.write(Buffer.from("late\n"))).rejects.toThrow("has exited");
+});
