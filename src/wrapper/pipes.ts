@@ -6,9 +6,10 @@ import { type ChildProcess, execFileSync } from "node:child_process";
 import { constants, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Writable } from "node:stream";
+import { Transform, type Writable } from "node:stream";
 
 const NEWLINE = 0x0a;
+const MAX_HELD_BYTES = 4096;
 
 /** File descriptors. */
 export interface Pipe {
@@ -36,14 +37,33 @@ export function openPipes(count: number): Pipe[] {
   }
 }
 
-/** Copies the standard input to the game while it runs. Returns a function that writes further text, starting on a new line. */
-export function copyInput(to: Writable, game: ChildProcess): (text: string) => void {
+/**
+ * Copies the standard input to the game while it runs, in whole lines. Returns a function that writes further text between them.
+ * With `end`, the game sees the end of the input.
+ */
+export function copyInput(to: Writable, game: ChildProcess, end = false): (text: string) => void {
   let isMidLine = false;
-  process.stdin.on("error", () => {}).pipe(to, { end: false });
-  process.stdin.on("data", (chunk: Buffer) => {
+  const lines = process.stdin.on("error", () => {}).pipe(wholeLines());
+  lines.pipe(to, { end });
+  lines.on("data", (chunk: Buffer) => {
     isMidLine = chunk.at(-1) !== NEWLINE;
   });
   // A game that cannot start has no "exit" event.
   for (const event of ["exit", "close"]) game.once(event, () => process.stdin.destroy());
   return (text) => to.write(`${isMidLine ? "\n" : ""}${text}`);
+}
+
+/** Holds an unfinished line back until it is too long, or the input ends. */
+function wholeLines(): Transform {
+  let rest = Buffer.alloc(0);
+  return new Transform({
+    transform(chunk: Buffer, _, done) {
+      const bytes = Buffer.concat([rest, chunk]);
+      const whole = bytes.lastIndexOf(NEWLINE) + 1;
+      const length = bytes.length - whole > MAX_HELD_BYTES ? bytes.length : whole;
+      rest = bytes.subarray(length);
+      done(null, bytes.subarray(0, length));
+    },
+    flush: (done) => done(null, rest),
+  });
 }
