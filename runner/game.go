@@ -9,11 +9,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
 )
+
+// TCFLSH, which discards what the last run has not read from the terminal.
+const flushTerminal = 0x540b
 
 // launch says how to start and stop one process.
 type launch struct {
@@ -82,7 +86,8 @@ type game struct {
 	// SIGTERM has killed that script after they had exited, as with `kill 0`. Set before `exited` is closed.
 	hasLostCode bool
 	// Nil if the game has the runner's standard input.
-	input *os.File
+	input   *os.File
+	writing sync.Mutex
 	// The container was told to stop.
 	isLast bool
 	log    stopLog
@@ -96,23 +101,27 @@ type game struct {
 	isInterrupted atomic.Bool
 }
 
-func start(command []string, launch launch) (*game, error) {
+func start(command []string, launch launch, console *console) (*game, error) {
 	path, err := exec.LookPath(command[0])
 	if err != nil && !errors.Is(err, exec.ErrDot) {
 		return nil, err
 	}
 	started, stdin := &game{launch: launch, exited: make(chan struct{}), empty: make(chan struct{})}, os.Stdin
 	// The end of its input makes a game's console quit.
-	if launch.stopCommand != nil || (launch.port != 0 && isNullDevice(stdin)) {
+	if console != nil || launch.stopCommand != nil || (launch.port != 0 && isNullDevice(stdin)) {
 		if stdin, started.input, err = os.Pipe(); err != nil {
 			return nil, err
 		}
 		defer func() { _ = stdin.Close() }()
 	}
+	if console != nil {
+		console.connect(started)
+	}
 	// With a process group of its own, a script's `kill 0` does not reach the runner. A new session would lose the terminal.
 	group := &syscall.SysProcAttr{Setsid: true}
 	if ownsTerminal() {
 		group = &syscall.SysProcAttr{Foreground: true}
+		_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, 0, flushTerminal, syscall.TCIFLUSH)
 	}
 	first, err := os.StartProcess(path, launch.fill(command), &os.ProcAttr{
 		Env:   launch.fill(os.Environ()),
@@ -153,9 +162,6 @@ func (game *game) exitCode() int {
 		return -1
 	}
 }
-
-// pressEnter does nothing if the game has the runner's standard input.
-func (game *game) pressEnter() { _, _ = game.input.WriteString("\n") }
 
 // release kills what is left of the run.
 func (game *game) release() error {

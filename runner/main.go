@@ -135,6 +135,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		return err
 	}
 	applyDefaults(command, append(os.Environ(), defaultPrefix+"TMPDIR="+temporary))
+	console := openConsole()
 	order, number, code := "start", 0, 0
 	if awaitsOrder {
 		order = "hold"
@@ -158,7 +159,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		if !isFirst {
 			say("run %d", number)
 		}
-		game, err := start(command, launch)
+		game, err := start(command, launch, console)
 		if err != nil {
 			return err
 		}

@@ -108,9 +108,12 @@ func (s *stopper) noteExitsBelow(paused, games []*process) {
 func (s *stopper) write(lines []string) {
 	// The command is not logged, because it may contain a password.
 	s.run.log.note("wrote the stop command")
-	if _, err := s.run.input.WriteString(strings.Join(lines, "\n") + "\n"); err != nil && !areGone(s.all) {
-		say("cannot write the stop command: %v", err)
-	}
+	// The console may have filled the pipe.
+	go func(all []*process) {
+		if err := s.run.write(strings.Join(lines, "\n") + "\n"); err != nil && !areGone(all) {
+			say("cannot write the stop command: %v", err)
+		}
+	}(s.all)
 }
 
 // until returns false after the timeout. It checks often at first, because most games exit at once.

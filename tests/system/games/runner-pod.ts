@@ -32,6 +32,8 @@ interface PodOptions {
   readonly annotations?: Record<string, string>;
   readonly args?: readonly string[];
   readonly env?: Record<string, string>;
+  /** A file that becomes the container's standard input. */
+  readonly stdin?: string;
 }
 
 const REUSE = { reuse: { maxMatches: 100 } };
@@ -49,7 +51,7 @@ export class RunnerPod {
   static async start(
     script = ":",
     graceSeconds = 30,
-    { spec = REUSE, annotations, args = [], env }: PodOptions = {},
+    { spec = REUSE, annotations, args = [], env, stdin }: PodOptions = {},
   ): Promise<RunnerPod> {
     const pod = new RunnerPod();
     await client.create(GAMESERVERS, {
@@ -69,7 +71,8 @@ export class RunnerPod {
     expect(await run(join(root, "runner"), ["install", pod.folder])).toMatchObject({ code: 0 });
     const game = `trap 'exit 0' USR2; ${script}; echo game $$; while :; do sleep 0.05; done`;
     const runner = [join(pod.folder, "runner"), spec.launch ? "launch" : "run", `${graceSeconds}`];
-    const [file = "", ...rest] = [...AS_USER, ...runner, "sh", "-c", game, "game", ...args];
+    const redirect = stdin ? ["sh", "-c", 'exec "$@" <"$0"', stdin] : [];
+    const [file = "", ...rest] = [...redirect, ...AS_USER, ...runner, "sh", "-c", game, "game", ...args];
     pod.runner = new Program(file, rest, {
       cwd: pod.folder,
       env: { TMPDIR: join(pod.folder, "tmp"), ...env, AGONES_SDK_HTTP_PORT: `${pod.httpPort}` },

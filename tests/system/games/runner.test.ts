@@ -4,8 +4,8 @@
  * @module-tag slow
  */
 import { once } from "node:events";
-import { chmodSync, readdirSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import { chmodSync, openSync, readdirSync, rmSync } from "node:fs";
+import { connect, Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -25,6 +25,41 @@ describe.runIf(canRun)("the runner", { timeout: 90_000 }, () => {
     await eventually(() => expect(pod.runner.out).toContain("got TERM"));
     await pod.call("/shutdown");
     await pod.reaches("Shutdown", 1);
+  });
+
+  test("passes whole lines on, writes the stop command between them, and drops what a run has not read", async () => {
+    const stdin = join(root, "console");
+    await run("mkfifo", [stdin]);
+    const input = new Socket({ fd: openSync(stdin, "r+"), readable: false });
+    onTestFinished(() => void input.destroy());
+    const script = `while read -r l; do echo "got $l"; case $l in quit) exit;; deaf) break;; esac; done`;
+    const spec = { reuse: { maxMatches: 9 }, launch: { stopCommand: ["quit"] } };
+    const pod = await RunnerPod.start(`echo game $$; ${script}; while :; do sleep 0.05; done`, 30, { spec, stdin });
+    await pod.play(1);
+    input.write("one\nhalf");
+    await pod.runner.prints(/got one/);
+    await pod.call("/shutdown");
+    await pod.play(2);
+    input.write(" a line\n");
+    await pod.runner.prints(/dropping input/);
+    await eventually(
+      () => {
+        input.write("deaf\n");
+        expect(pod.runner.out).toContain("got deaf");
+      },
+      { every: 300 },
+    );
+    input.write("unread\n".repeat(50_000));
+    await pod.exitGame();
+    await pod.play(3);
+    await eventually(
+      () => {
+        input.write("quit\n");
+        expect(pod.runner.out).toMatch(/got deaf.*got quit/s);
+      },
+      { every: 300 },
+    );
+    expect(pod.runner.out.match(/(?<=^got ).*/gm)).toEqual(["one", "quit", "deaf", "quit"]);
   });
 
   test("starts the next process after Shutdown() or exit code 0, and ends with the code of a crash", async () => {
