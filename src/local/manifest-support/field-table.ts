@@ -188,7 +188,11 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   works("ports", "The process must listen on the host port. See [Ports](#ports)."),
   works("livenessProbe readinessProbe startupProbe lifecycle", "See [Probes and hooks](#probes-and-hooks)."),
   works("hostCgroupNamespace", "Always on: processes share the machine."),
-  works("stdin", "Standard input stays open."),
+  works("stdin", "Gives the game a [console](game-processes.md#input)."),
+  warning(
+    "stdinOnce",
+    "The input stays open here, but Kubernetes closes it when the first client leaves. Remove the field.",
+  ),
   works("restartPolicy restartPolicyRules", "As on Kubernetes. `Always` makes an init container a sidecar."),
   works("resources.requests.cpu resources.requests.memory", "Counted against the node's capacity."),
   ...identityRules("runAsUser runAsGroup"),
@@ -197,7 +201,7 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
     "Default the requests, but do not cap the process. The Node's `stadion.dev/not-enforced` annotation says so.",
   ),
   harmless("resources.*.ephemeral-storage", "Disk use is not counted."),
-  harmless("imagePullPolicy resizePolicy stdinOnce", "Nothing is pulled, resized or attached."),
+  harmless("imagePullPolicy resizePolicy", "Nothing is pulled or resized."),
   harmless(
     "terminationMessagePath terminationMessagePolicy",
     "A failed container's message is the tail of its log. The policy File keeps it out of records.",

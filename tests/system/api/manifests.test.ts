@@ -274,7 +274,7 @@ describe.concurrent("on the local cluster", () => {
     await eventually(async () => expect((await cluster.fleet("scaled")).spec.replicas).toBe(1));
   });
 
-  it.for(["exec", "attach", "portforward"])("%s is rejected with an explanation", async (subresource) => {
+  it.for(["ephemeralcontainers", "portforward"])("%s is rejected with an explanation", async (subresource) => {
     expect(await cluster.ask({ method: "POST", path: `${CORE}/pods/any/${subresource}` })).toMatchObject({
       code: 400,
       body: { message: expect.stringContaining("not supported on the local cluster") },

@@ -125,7 +125,7 @@ describe("exec", () => {
     expect([copy, back].map((file = "") => readFileSync(file).equals(bytes))).toEqual([true, true]);
   });
 
-  test("a command does not delay a stop, and ends with its server", async () => {
+  test("a command does not delay a stop, and ends with its server", { tags: "full" }, async () => {
     const pod = await start("stopped");
     const { stream, pids } = await stubbornCommand(pod);
     await remove(pod);
@@ -155,7 +155,7 @@ describe("attach", () => {
   test.each([
     ["wrapper", { command: [...WRAPPER, "--stop-command=quit", "--", ...GAME] }, {}],
     ["launch", {}, LAUNCH],
-  ])("a stop command gets through a flood of lines, and splits none: %s", async (name, container, spec) => {
+  ])("a stop command gets through a flood of lines, and splits none: %s", { tags: "full" }, async (name, container, spec) => {
     const pod = await start(name, container, spec);
     const stream = await attach(pod);
     const line = "say ".padEnd(999, "x");
@@ -167,7 +167,7 @@ describe("attach", () => {
     expect(new Set((await logOf(pod)).match(/^got .*/gm))).toEqual(new Set([`got ${line}`]));
   });
 
-  test("under the wrapper, a script's prompt is still answered", async () => {
+  test("under the wrapper, a script's prompt is still answered", { tags: "full" }, async () => {
     const script = ["sh", "-c", `"$@"; read -r _; echo answered`, "sh", ...GAME];
     const pod = await start("prompt", { command: [...WRAPPER, "--", ...script] });
     await cluster.server(pod);
@@ -192,15 +192,16 @@ test("with reuse, input stays with its run, and a command outlasts it without de
   await allExit(pids);
 });
 
-test("a server that waits for its allocation runs commands, and takes input once its game has started", async () => {
-  const pod = await create("waiting", {}, { launch: { ...LAUNCH.launch, when: "Allocated" } });
-  await cluster.server(pod);
+test("an idle server runs commands, and takes input once its game has started", { tags: "full" }, async () => {
+  await create("waiting", {}, { launch: { ...LAUNCH.launch, when: "Allocated" } });
+  // The first server only tests the build.
+  const pod = (await cluster.servers("waiting", 1))[0]?.metadata.name ?? "";
   expect(await (await exec(pod, "true")).ended).toMatchObject(SUCCESS);
-  await eventually(async () => expect((await (await attach(pod)).write("early\n").end())?.status).toBe("Failure"));
-  const earlier = Number(/^game (\d+)/.exec(await logOf(pod))?.[1]);
+  expect((await (await attach(pod)).write("early\n").end())?.message).toContain("no game is running");
+  const stream = await attach(pod);
   await allocate(pod, "waiting");
-  await gameOf(pod, earlier);
-  await shows((await attach(pod)).write("hello\n"), "got hello");
+  await shows(stream, "game ");
+  await shows(stream.write("hello\n"), "got hello");
 });
 
 test("a new node agent serves the games that it adopts, and ends the commands of the last", {
@@ -228,7 +229,7 @@ describe("refusals", () => {
   };
 
   test("say what works instead", async () => {
-    const closed = await start("closed", { command: ["sh", "-c", "echo game $$; exec sleep 600"], stdin: false });
+    const closed = await start("closed", { command: ["sh", "-c", "echo game 1; exec sleep 600"], stdin: false });
     await expect(attach(closed)).rejects.toThrow(/^400 .*stdin: true/);
     await expect(attach("missing")).rejects.toThrow(/^404 /);
     await expect(PodStream.open(cluster, `${path()}&tty=true`)).rejects.toThrow(/^400 .*without -t/);
@@ -260,7 +261,7 @@ describe("refusals", () => {
   });
 
   test("an allocator token, the SDK connection and the dashboard give no access", { tags: "full" }, async () => {
-    const token = (await cluster.stadion("token create matchmaker")).trim();
+    const token = (await cluster.stadion("token create matchmaker --namespace default")).trim();
     const headers = { ...handshake, authorization: `Bearer ${token}` };
     expect((await askPort(cluster.access, { path: path(), headers })).code).toBe(401);
     const port = await exec(shared, "printenv", "AGONES_SDK_HTTP_PORT");
