@@ -107,7 +107,7 @@ export function createAgentServer(options: AgentServerOptions): Runnable {
       const server = createTimedServer(options.clock, (request, response) => void handle(request, response, options));
       serveUpgrades(server);
       // `closeAllConnections` leaves these out.
-      server.on("upgrade", (_, socket) => addAbortSignal(AbortSignal.any([signal]), socket));
+      server.on("upgrade", (_, socket) => addAbortSignal(signal, socket));
       try {
         await listenAlone(server, options.socketPath);
         listening.resolve();

@@ -163,7 +163,7 @@ async function exchange(listener: Exchange, incoming: IncomingMessage, response:
   partWhenClosing();
   if (answer.type === "bytes" ? !(answer.body instanceof Uint8Array) : answer.type !== "json")
     listener.streams.add(gone);
-  if (answer.type === "upgrade") addAbortSignal(gone.signal, answer.stream);
+  if (answer.type === "upgrade") for (const side of [answer.stream, incoming.socket]) addAbortSignal(gone.signal, side);
   if (!response.destroyed) await respond(response, answer);
 }
 

@@ -155,17 +155,21 @@ describe("attach", () => {
   test.each([
     ["wrapper", { command: [...WRAPPER, "--stop-command=quit", "--", ...GAME] }, {}],
     ["launch", {}, LAUNCH],
-  ])("a stop command gets through a flood of lines, and splits none: %s", { tags: "full" }, async (name, container, spec) => {
-    const pod = await start(name, container, spec);
-    const stream = await attach(pod);
-    const line = "say ".padEnd(999, "x");
-    const flood = setInterval(() => stream.socket.bufferedAmount || stream.write(`${line}\n`.repeat(100)), 20);
-    await shows(stream, line);
-    await remove(pod);
-    await stream.ended.finally(() => clearInterval(flood));
-    await eventually(async () => expect(await logOf(pod)).toContain("quitting"));
-    expect(new Set((await logOf(pod)).match(/^got .*/gm))).toEqual(new Set([`got ${line}`]));
-  });
+  ])(
+    "a stop command gets through a flood of lines, and splits none: %s",
+    { tags: "full" },
+    async (name, container, spec) => {
+      const pod = await start(name, container, spec);
+      const stream = await attach(pod);
+      const line = "say ".padEnd(999, "x");
+      const flood = setInterval(() => stream.socket.bufferedAmount || stream.write(`${line}\n`.repeat(100)), 20);
+      await shows(stream, line);
+      await remove(pod);
+      await stream.ended.finally(() => clearInterval(flood));
+      await eventually(async () => expect(await logOf(pod)).toContain("quitting"));
+      expect(new Set((await logOf(pod)).match(/^got .*/gm))).toEqual(new Set([`got ${line}`]));
+    },
+  );
 
   test("under the wrapper, a script's prompt is still answered", { tags: "full" }, async () => {
     const script = ["sh", "-c", `"$@"; read -r _; echo answered`, "sh", ...GAME];

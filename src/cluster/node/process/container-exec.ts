@@ -3,6 +3,7 @@
  * still run after an agent restart, even if a ConfigMap is gone or the API server is down.
  */
 import { readFile, writeFile } from "node:fs/promises";
+import type { Container } from "#api/core/pod.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import { findExecutable } from "#runtime/find-executable.ts";
 import type { LiveContainer } from "../container-runtime.ts";
@@ -19,15 +20,24 @@ type ExecContext = Pick<SpawnRequest, "environment" | "workingDirectory" | "user
   readonly outlastsRun?: boolean;
 };
 
-export async function saveExecContext(request: SpawnRequest, outlastsRun: boolean): Promise<void> {
+/** A container without exec probes and hooks can start without the file, as on a full disk. */
+export async function saveExecContext(
+  container: Container,
+  request: SpawnRequest,
+  outlastsRun: boolean,
+): Promise<void> {
+  const { livenessProbe, readinessProbe, startupProbe, lifecycle } = container;
+  const actions = [livenessProbe, readinessProbe, startupProbe, lifecycle?.postStart, lifecycle?.preStop];
   const { runFile, environment, workingDirectory, user } = request;
   const context: ExecContext = { environment, workingDirectory, user, outlastsRun };
-  await writeFile(contextFileOf(runFile), JSON.stringify(context), { mode: 0o600 });
+  await writeFile(contextFileOf(runFile), JSON.stringify(context), { mode: 0o600 }).catch((error: unknown) => {
+    if (actions.some((action) => action?.exec)) throw error;
+  });
 }
 
 export function containerExec(host: ProcessHost, runFile: string): Pick<LiveContainer, "exec" | "startCommand"> {
   const requestFor = async (words: readonly string[], expand: boolean, owner: string): Promise<ExecRequest> => {
-    const context: ExecContext = JSON.parse(await readFile(contextFileOf(runFile), "utf8").catch(explainIfMissing));
+    const context: ExecContext = await readFile(contextFileOf(runFile), "utf8").then(JSON.parse).catch(explain);
     const { environment, workingDirectory } = context;
     const [program = "", ...args] = expand ? words.map((word) => expandVariables(word, environment)) : words;
     const command = [await findExecutable(program, workingDirectory, environment.PATH ?? ""), ...args];
@@ -40,7 +50,10 @@ export function containerExec(host: ProcessHost, runFile: string): Pick<LiveCont
   };
 }
 
-function explainIfMissing(cause: NodeJS.ErrnoException): never {
-  if (cause.code !== "ENOENT") throw cause;
-  throw new Error("an earlier release has started this process. Commands work once it is replaced.", { cause });
+function explain(cause: NodeJS.ErrnoException): never {
+  if (cause.code !== "ENOENT" && !(cause instanceof SyntaxError)) throw cause;
+  throw new Error(
+    "this process was started by an earlier release or on a full disk. Commands work once it is replaced.",
+    { cause },
+  );
 }

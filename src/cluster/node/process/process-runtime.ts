@@ -94,7 +94,7 @@ class ProcessRuntime implements ContainerRuntime {
     const startedAt = image.snapshotFolder ? this.#options.clock.now() : undefined;
     if (image.snapshotFolder) request.signal?.throwIfAborted();
     await folder.prune(uid, container.name, run);
-    await saveExecContext(prepared, isSupervised(pod, container.name));
+    await saveExecContext(container, prepared, isSupervised(pod, container.name));
     const hides = image.isWrapper && !container.command?.length;
     const spawn = hides ? { ...prepared, environment: hideLoaderVariables(prepared.environment) } : prepared;
     const id = idOf(uid, container.name, run);
