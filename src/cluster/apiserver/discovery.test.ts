@@ -44,8 +44,10 @@ describe("discovery", () => {
       categories: ["all"],
     });
     expect((pods?.subresources as JsonObject[] | undefined)?.map(({ subresource }) => subresource)).toEqual([
+      "attach",
       "binding",
       "eviction",
+      "exec",
       "log",
       "status",
     ]);
