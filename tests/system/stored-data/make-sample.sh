@@ -82,7 +82,7 @@ fi
 sleep 15
 rm /srv/saves/*
 
-# While the node agent and its watchdog are suspended, the objects do not change.
+# While the node agent and its watchdog are suspended, the objects stay as they are for some seconds. Use an idle machine.
 kill -STOP $supervisor "$(pgrep --parent $supervisor --full node-agent)"
 sleep 3
 list() {

@@ -101,7 +101,8 @@ describe.for(SAMPLED_RELEASES)("what %s has stored", (version) => {
           expect(await cluster.stadion(`logs ${server?.metadata.name}`)).toContain(`listening with ${map}`);
         });
       await runs("second");
-      await cluster.stadion("rollout undo copied --to-revision 1");
+      // The build links to saves that this machine does not have.
+      await cluster.stadion("rollout undo copied --to-revision 1 --force");
       await runs("first");
     }
   });

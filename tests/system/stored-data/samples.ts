@@ -3,7 +3,7 @@
  *
  *     data/         the data folder, with the image map and build snapshots, and without keys
  *     backup.tar    its backup, uncompressed, with placeholders for the keys
- *     objects.json  what the release listed, by API path
+ *     objects.json  its objects as the release served or stored them, by API path
  *     values.yaml   the chart's values, as `helm upgrade --reuse-values` passes them on
  */
 import { execFileSync } from "node:child_process";
