@@ -14,7 +14,7 @@ function fieldTables(rules: readonly FieldRule[]): string {
     const own = rules.filter(({ support }) => support === level);
     const rows = [...Map.groupBy(own, ({ note }) => note)].map(([note, all]) => [
       all.flatMap(({ fields }) => fields.map(code)).join(", "),
-      note.replaceAll("](#", "](../docs/reference/local-cluster.md#"),
+      note.replaceAll("](#", "](local-cluster.md#").replaceAll("](", "](../docs/reference/"),
     ]);
     return rows.length === 0 ? [] : [table([heading, "Notes"], rows)];
   });
