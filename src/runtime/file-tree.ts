@@ -2,9 +2,10 @@
  * Lists and copies a tree of files without following its links. Unlike `fs.cp`, these functions never
  * occupy all four of Node.js' I/O threads. A game's SDK call needs one to write the agent's journal.
  */
-import { constants, type Stats } from "node:fs";
-import { copyFile, lchown, lstat, mkdir, readdir, readlink, rm, statfs, symlink, utimes } from "node:fs/promises";
+import { constants, promises, type Stats } from "node:fs";
+import { copyFile, lchown, mkdir, rm, statfs } from "node:fs/promises";
 import { isAbsolute, join, relative, resolve, sep } from "node:path";
+import { FEW_CALLS, type FileCalls, runFileJob, runInWorker } from "./file-jobs.ts";
 import { removeTree } from "./remove-tree.ts";
 import { Semaphore } from "./semaphore.ts";
 
@@ -34,8 +35,8 @@ const MIB = 1024 * 1024;
 export const RESERVE_BYTES: number = 256 * MIB;
 const THREADS = 2;
 const threads = new Semaphore(THREADS);
-/** What the running copies of this process have yet to write. */
-const unwritten = new Set<{ bytes: number }>();
+/** The bytes that each running copy of this process has yet to write, in memory that it shares with its worker. */
+const unwritten = new Set<Float64Array>();
 
 /** `./NAME` with forward slashes, or `undefined` if the path is outside the folder. */
 export function inside(folder: string, path: string): string | undefined {
@@ -44,13 +45,20 @@ export function inside(folder: string, path: string): string | undefined {
   return parts[0] === ".." || isAbsolute(way) ? undefined : `./${parts.join("/")}`;
 }
 
-/** Sorted, with each folder before its entries. Sockets, pipes and devices are left out. `skips` gets an absolute path. */
-export async function listTree(root: string, skips?: (path: string) => boolean): Promise<TreeEntry[]> {
+/** Sorted, with each folder before its entries. Sockets, pipes and devices are left out, and so are the `skipped` names and absolute paths. */
+export const listTree = (root: string, skipped: readonly (string | undefined)[] = []): Promise<TreeEntry[]> =>
+  runFileJob(listEntries, { root, skipped });
+
+/** A file job. */
+async function listEntries(
+  { join, lstat, readdir, readlink }: FileCalls,
+  { root, skipped }: { readonly root: string; readonly skipped: readonly (string | undefined)[] },
+): Promise<TreeEntry[]> {
   const entries: TreeEntry[] = [];
   const visit = async (folder: string): Promise<void> => {
     for (const name of (await readdir(join(root, folder))).sort()) {
       const file = join(root, folder, name);
-      if (skips?.(file)) continue;
+      if (skipped.includes(file) || skipped.includes(name)) continue;
       const stats = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
         // Node.js has replaced the bytes that it could not decode.
         if (cause.code !== "ENOENT" || !name.includes("\uFFFD")) throw cause;
@@ -82,38 +90,59 @@ export async function copyTree(
   to: string,
   { owner, copies = 1, signal }: CopyOptions = {},
 ): Promise<void> {
-  const left = { bytes: 0 };
-  const create = async ({ path, kind, mode, size, mtimeMs, target = "" }: TreeEntry): Promise<void> => {
+  const left = new Float64Array(new SharedArrayBuffer(8));
+  // Without COPYFILE_EXCL the new file is truncated first, and ext4 then writes it to disk as soon as it is closed.
+  const flags = constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE;
+  const copy = { from, to, flags, left, owner: owner && { uid: owner.uid, gid: owner.gid } };
+  const create = async (entry: TreeEntry): Promise<void> => {
     signal?.throwIfAborted();
-    const file = join(to, path);
-    if (kind === "folder") await mkdir(file, { mode: mode | 0o700 });
-    else if (kind === "link") await symlink(target, file);
-    // Without COPYFILE_EXCL the new file is truncated first, and ext4 then writes it to disk as soon as it is closed.
-    else await copyFile(join(from, path), file, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
-    if (kind === "file") await utimes(file, new Date(mtimeMs), new Date(mtimeMs));
-    if (owner) await lchown(file, owner.uid, owner.gid);
-    left.bytes -= size;
+    await createEntries({ ...promises, join }, { ...copy, entries: [entry] });
   };
   await mkdir(to);
   try {
     const { folder = [], file = [], link = [] } = Object.groupBy(entries, ({ kind }) => kind);
     const { bavail, bsize } = await statfs(to);
-    const free = unwritten.values().reduce((rest, { bytes }) => rest - bytes, bavail * bsize);
-    left.bytes = file.reduce((sum, { size }) => sum + Math.ceil(size / bsize) * bsize, 0);
-    const needed = copies * left.bytes + RESERVE_BYTES;
+    const free = unwritten.values().reduce((rest, [bytes = 0]) => rest - bytes, bavail * bsize);
+    left[0] = file.reduce((sum, { size }) => sum + Math.ceil(size / bsize) * bsize, 0);
+    const needed = copies * left[0] + RESERVE_BYTES;
     if (needed <= free) unwritten.add(left);
     else if (!(await hasReflinks(from, file, to)))
       throw new NoRoomError(`the disk is too full, because this needs ${Math.ceil(needed / MIB)} MiB of free space`);
-    for (const entry of folder) await create(entry);
-    await inThreads(file, create);
-    // Windows looks at a link's target to choose its type.
-    for (const entry of link) await create(entry);
+    // Links come last, because Windows looks at a link's target to choose its type.
+    if (entries.length > FEW_CALLS)
+      await runInWorker(createEntries, { ...copy, entries: [...folder, ...file, ...link] }, signal);
+    else {
+      for (const entry of folder) await create(entry);
+      await inThreads(file, create);
+      for (const entry of link) await create(entry);
+    }
     if (owner) await lchown(to, owner.uid, owner.gid);
   } catch (error) {
     await removeTree(to);
     throw error;
   } finally {
     unwritten.delete(left);
+  }
+}
+
+interface Copy extends Pick<CopyOptions, "owner"> {
+  readonly from: string;
+  readonly to: string;
+  readonly entries: readonly TreeEntry[];
+  readonly flags: number;
+  readonly left: Float64Array;
+}
+
+/** A file job. */
+async function createEntries(files: FileCalls, { from, to, entries, flags, left, owner }: Copy): Promise<void> {
+  for (const { path, kind, mode, size, mtimeMs, target = "" } of entries) {
+    const file = files.join(to, path);
+    if (kind === "folder") await files.mkdir(file, { mode: mode | 0o700 });
+    else if (kind === "link") await files.symlink(target, file);
+    else await files.copyFile(files.join(from, path), file, flags);
+    if (kind === "file") await files.utimes(file, new Date(mtimeMs), new Date(mtimeMs));
+    if (owner) await files.lchown(file, owner.uid, owner.gid);
+    left[0] = (left[0] ?? 0) - size;
   }
 }
 

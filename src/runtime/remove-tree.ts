@@ -1,9 +1,8 @@
 /**
  * Deletes a game's files without following a link or entering a mount point, because its saves may be behind either.
- * It occupies one I/O thread at a time. The library's caller runs it too, so it may use only what Node.js 20 has.
+ * It occupies at most one I/O thread. The library's caller runs it too, so it may use only what Node.js 20 has.
  */
-import { chmod, lstat, readdir, rmdir, unlink } from "node:fs/promises";
-import { sep } from "node:path";
+import { type FileCalls, runFileJob } from "./file-jobs.ts";
 
 export class MountPointError extends Error {
   override readonly name = "MountPointError";
@@ -14,18 +13,25 @@ export class MountPointError extends Error {
   }
 }
 
-const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
-
-function ignoreMissing(error: unknown): undefined {
-  if (codeOf(error) !== "ENOENT") throw error;
-}
-
 /**
  * Deletes a file, a link or a folder, even a read-only one. The path need not exist. Mount points and their parent folders remain:
  * it deletes everything else, and then rejects with `MountPointError`.
  */
 export async function removeTree(path: string): Promise<void> {
-  const mounts: string[] = [];
+  const mounts = await runFileJob(removeEntries, path);
+  if (mounts.length > 0) throw new MountPointError(mounts);
+}
+
+/** A file job, which returns the mount points. */
+async function removeEntries(
+  { chmod, join, lstat, readdir, rmdir, unlink }: FileCalls,
+  path: string,
+): Promise<string[]> {
+  const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
+  const ignoreMissing = (error: unknown): void => {
+    if (codeOf(error) !== "ENOENT") throw error;
+  };
+  const [mounts, separator] = [[] as string[], Buffer.from(join("/"))];
   const remove = async (entry: Buffer, isFolder: boolean): Promise<void> => {
     try {
       return await (isFolder ? rmdir(entry) : unlink(entry));
@@ -38,11 +44,11 @@ export async function removeTree(path: string): Promise<void> {
     if (((await lstat(entry)).mode & 0o700) !== 0o700) await chmod(entry, 0o700);
     // As bytes, because a game may have used a name that is not UTF-8.
     for (const child of await readdir(entry, { encoding: "buffer", withFileTypes: true }))
-      await remove(Buffer.concat([entry, Buffer.from(sep), child.name]), child.isDirectory()).catch(ignoreMissing);
+      await remove(Buffer.concat([entry, separator, child.name]), child.isDirectory()).catch(ignoreMissing);
     if (mounts.length === known) await rmdir(entry);
   };
   await lstat(path)
     .then((stats) => remove(Buffer.from(path), stats.isDirectory()))
     .catch(ignoreMissing);
-  if (mounts.length > 0) throw new MountPointError(mounts);
+  return mounts;
 }

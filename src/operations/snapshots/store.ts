@@ -77,8 +77,8 @@ export async function scanBuild(source: string, options: ScanOptions): Promise<S
 /** The entries that a snapshot of the folder would have. */
 export async function listBuild(source: string, { dataDir, manifest }: ScanOptions): Promise<TreeEntry[]> {
   const root = realpathSync(source);
-  const skipped = [realpathSync(dataDir), realPath(snapshotsFolder(dataDir)), manifest];
-  const found = await listTree(root, (path) => skipped.includes(path) || SKIPPED_NAMES.includes(basename(path)));
+  const skipped = [realpathSync(dataDir), realPath(snapshotsFolder(dataDir)), manifest, ...SKIPPED_NAMES];
+  const found = await listTree(root, skipped);
   return found.map((entry) => (entry.kind === "link" ? { ...entry, target: targetInCopy(root, entry) } : entry));
 }
 
