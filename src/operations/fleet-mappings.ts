@@ -17,11 +17,12 @@ import {
 import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { statOf } from "./builds.ts";
+import type { Cluster } from "./cluster-reader.ts";
 import type { ApplyContext } from "./declared-folder.ts";
 import { StadionError } from "./errors.ts";
 import { changeImages, fleetMapping, gameOf, loadImages } from "./images.ts";
 import { isSameFolder } from "./snapshots/paths.ts";
-import { fleetUses, type ImageUse, serverUses } from "./used-images.ts";
+import { type ImageUse, serverUses } from "./used-images.ts";
 
 /** A command has this long to apply the fleet whose entry it has stored. */
 const GRACE_MS = 60_000;
@@ -34,18 +35,8 @@ interface ImageUsers {
   readonly following: readonly (string | undefined)[];
 }
 
-/** The image map, and who uses its images. */
-export type Cluster = Awaited<ReturnType<typeof fleetUses>> & { readonly images: ImageMap };
-
-/** The fleets are read after the map, so that the fleet of a concurrent command is in one of the two. */
-export const readCluster = async (client: Client, images: ImageMap): Promise<Cluster> => ({
-  ...(await fleetUses(client)),
-  images,
-});
-
 export function usersOf({ images, fleets, uses }: Cluster, image: string): ImageUsers {
   const shared = images[image];
-  const living = new Map(fleets.map((fleet) => [objectKey(fleet), fleet]));
   const declares = (key: string, fleet: Fleet | undefined): boolean => {
     if (!fleet) return !!shared?.fleets?.[key];
     const isAnnotated = fleet.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION] !== undefined;
@@ -58,7 +49,7 @@ export function usersOf({ images, fleets, uses }: Cluster, image: string): Image
   };
   const [declaring, following] = [new Map<string, ImageCommand>(), [] as (string | undefined)[]];
   for (const key of new Set(uses.filter((use) => use.image === image).map(({ fleet }) => fleet)))
-    if (shared && key !== undefined && declares(key, living.get(key))) declaring.set(key, mappingOf(shared, key));
+    if (shared && key !== undefined && declares(key, fleets.get(key))) declaring.set(key, mappingOf(shared, key));
     else following.push(key);
   return { declaring, following };
 }
@@ -117,9 +108,9 @@ function decide(cluster: Cluster, { image, fleet, mapping }: Assignment): Assign
 
 /** Gives a fleet a mapping for its image, right before it is applied. Rejects with `StadionError` if it would run another's files. */
 export async function assignMapping(assignment: Assignment, context: ApplyContext): Promise<Assigned> {
-  const [{ image, fleet, mapping }, { client }] = [assignment, context];
+  const [{ image, fleet, mapping }, { client, reader }] = [assignment, context];
   // Reading a large build takes long enough for another command to change the map.
-  const preview = decide(await readCluster(client, await loadImages(client)), assignment);
+  const preview = decide(await reader.read(await loadImages(client)), assignment);
   const apart = new Map(preview.apart);
   for (const other of preview.apart.keys()) if (await assignment.isJoining?.(other)) apart.delete(other);
   const [other] = apart;
@@ -130,8 +121,7 @@ export async function assignMapping(assignment: Assignment, context: ApplyContex
     );
   if (context.dryRun) return { ...preview, apart };
   await assignment.keep?.();
-  await changeImages(client, async (stored) => {
-    const cluster = await readCluster(client, stored);
+  const assignIn = async (cluster: Cluster): Promise<ImageMap> => {
     const map = await withoutSpareEntries(client, cluster);
     const { shared, declaring } = decide({ ...cluster, images: map }, assignment);
     const fleets: Record<string, FleetMapping> = { ...map[image]?.fleets };
@@ -142,6 +132,15 @@ export async function assignMapping(assignment: Assignment, context: ApplyContex
     // The fleet may not exist yet, so only its entry tells the next command about it.
     fleets[fleet] = { mapping, appliedAt: systemClock.now() };
     return { ...map, [image]: { ...shared, fleets } };
+  };
+  await changeImages(client, async (stored) => {
+    let next = await assignIn(await reader.read(stored));
+    // Another program may have just made a fleet depend on a mapping that would change.
+    const [before, after] = [withDifferingEntries(stored), withDifferingEntries(next)];
+    if (Object.keys(before).some((each) => !deepEqual(before[each], after[each])))
+      next = await assignIn(await reader.readAnew(stored));
+    reader.willStore(next);
+    return next;
   });
   return { ...preview, apart };
 }
@@ -162,7 +161,12 @@ async function withoutSpareEntries(client: Client, cluster: Cluster): Promise<Im
   const [map, next] = [cluster.images, { ...cluster.images }];
   let servers: readonly ImageUse[] | undefined;
   // However often a fleet is promoted, `earlierImage` must still know the files in its own folder.
-  const promoted = new Set(cluster.fleets.filter((fleet) => fleetMapping(map, fleet)?.folder).map(objectKey));
+  const promoted = new Set(
+    cluster.fleets
+      .values()
+      .filter((fleet) => fleetMapping(map, fleet)?.folder)
+      .map(objectKey),
+  );
   const isRemembered = (fleet: string, { snapshot, folder }: ImageCommand): boolean =>
     !!snapshot && !folder && promoted.has(fleet);
   for (const [image, shared] of Object.entries(map)) {

@@ -1,10 +1,10 @@
 /** Which images a cluster still needs, and for which fleets. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { CONTROLLER_REVISIONS, PODS } from "#api/core/resources.ts";
-import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
+import { controllerOf, type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { revisionsOf } from "#rules/fleet/rollout.ts";
@@ -28,6 +28,9 @@ const itemsOf = async <T extends KubeObject>(client: Reader, type: ResourceType<
 const usesIn = (spec: PodSpec | undefined, fleet: string | undefined): ImageUse[] =>
   [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])].map(({ image = "" }) => ({ image, fleet }));
 
+export const templateUses = (fleet: Fleet, { template }: Pick<FleetSpec, "template"> = fleet.spec): ImageUse[] =>
+  usesIn(template.spec.template.spec, objectKey(fleet));
+
 /** All fleets, and the images of them, their older sets and their revisions. */
 export async function fleetUses(client: Reader): Promise<{ fleets: readonly Fleet[]; uses: ImageUse[] }> {
   const [fleets, sets, stored] = await Promise.all([
@@ -39,10 +42,11 @@ export async function fleetUses(client: Reader): Promise<{ fleets: readonly Flee
   const owned = sets.filter(({ metadata: { ownerReferences = [] } }) =>
     ownerReferences.every(({ uid }) => uids.has(uid)),
   );
+  const revisions = Map.groupBy(stored, (revision) => controllerOf(revision)?.uid);
   const uses = [
     ...fleets.flatMap((fleet) =>
-      [fleet.spec, ...revisionsOf(fleet, stored)].flatMap(({ template }) =>
-        usesIn(template.spec.template.spec, objectKey(fleet)),
+      [fleet.spec, ...revisionsOf(fleet, revisions.get(fleet.metadata.uid) ?? [])].flatMap((each) =>
+        templateUses(fleet, each),
       ),
     ),
     ...owned.flatMap((set) => usesIn(set.spec.template.spec.template.spec, fleetKeyOf(set))),

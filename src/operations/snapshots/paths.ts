@@ -24,7 +24,7 @@ export function realPath(path: string): string {
   }
 }
 
-export const isSameFolder = (a = "", b = ""): boolean => realPath(a) === realPath(b);
+export const isSameFolder = (a = "", b = ""): boolean => a === b || realPath(a) === realPath(b);
 
 /** An absolute path as `./NAME`, if it is in the folder or a link leads there. */
 export const inBuild = (folder: string, path: string): string | undefined =>
