@@ -30,11 +30,29 @@ export type FileCalls = Pick<typeof promises, (typeof CALLS)[number]> & { readon
 /** It must refer to nothing outside itself, except globals. Its input and result are cloned. */
 type FileJob<I, R> = (files: FileCalls, input: I) => Promise<R>;
 
-/** Starting a worker costs about as much as this many asynchronous calls. */
-export const FEW_CALLS = 200;
+/** Enough for an ordinary Pod's folders, so that a cluster without large trees never starts a worker. */
+export const FEW_CALLS = 100;
 /** For each kind of job, so that a deletion never waits for a copy. */
 const MAX_WORKERS = 4;
-const workers = new Map<unknown, Semaphore>();
+const turnsByJob = new Map<unknown, Semaphore>();
+/** One worker waits for the next job, which saves its start and its compilation. */
+const MAX_IDLE_MS = 60_000;
+let idle: { readonly worker: Worker; readonly timer: NodeJS.Timeout } | undefined;
+
+/** An error ends the worker, because only that keeps the error's `code`. */
+const WORKER = `
+  const [fs, { join }, vm, { parentPort }] = ["fs", "path", "vm", "worker_threads"].map((name) => require("node:" + name));
+  const [files, jobs] = [{ join }, {}];
+  for (const name of ${JSON.stringify(CALLS)}) {
+    const call = fs[name + "Sync"];
+    files[name] = async (...args) => call(...args);
+  }
+  parentPort.on("message", ({ source, input }) =>
+    (jobs[source] ??= vm.runInThisContext(source))(files, input).then(
+      (result) => parentPort.postMessage(result),
+      (error) => setImmediate(() => { throw error; }),
+    ),
+  );`;
 
 /** Starts a job in this thread, and again in a worker if it turns out to be large. So it must be safe to repeat. */
 export async function runFileJob<I, R>(job: FileJob<I, R>, input: I): Promise<R> {
@@ -54,21 +72,32 @@ export async function runFileJob<I, R>(job: FileJob<I, R>, input: I): Promise<R>
   }
 }
 
-/** Settles only when the worker has stopped, also after an abort. */
+/** Rejects only when the worker has stopped, also after an abort. */
 export function runInWorker<I, R>(job: FileJob<I, R>, input: I, signal?: AbortSignal): Promise<R> {
-  const source = `
-    const { parentPort, workerData } = require("node:worker_threads");
-    const [fs, files] = [require("node:fs"), { join: require("node:path").join }];
-    for (const name of ${JSON.stringify(CALLS)}) files[name] = async (...args) => fs[name + "Sync"](...args);
-    (${job})(files, workerData).then((result) => parentPort.postMessage(result), (error) => setImmediate(() => { throw error; }));`;
-  const turns = workers.get(job) ?? new Semaphore(MAX_WORKERS);
-  workers.set(job, turns);
+  const turns = turnsByJob.get(job) ?? new Semaphore(MAX_WORKERS);
+  turnsByJob.set(job, turns);
   return turns.run(async () => {
-    const worker = new Worker(source, { eval: true, workerData: input, execArgv: [] });
+    const worker = takeIdle() ?? new Worker(WORKER, { eval: true, execArgv: [] }).on("error", () => {});
     try {
-      return (await once(worker, "message", { signal }))[0];
-    } finally {
-      await worker.on("error", () => {}).terminate();
+      worker.ref();
+      worker.postMessage({ source: `(${job})`, input });
+      const [result] = await once(worker, "message", { signal });
+      endIdle();
+      worker.unref();
+      idle = { worker, timer: setTimeout(endIdle, MAX_IDLE_MS).unref() };
+      return result;
+    } catch (error) {
+      await worker.terminate();
+      throw error;
     }
   }, signal);
 }
+
+function takeIdle(): Worker | undefined {
+  const { worker, timer } = idle ?? {};
+  clearTimeout(timer);
+  idle = undefined;
+  return worker;
+}
+
+const endIdle = (): void => void takeIdle()?.terminate();

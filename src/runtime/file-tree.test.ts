@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import fs, { chmodSync, existsSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
+import { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { addFiles, folderWith } from "#operations/snapshots/testing/folders.ts";
 import { FEW_CALLS } from "./file-jobs.ts";
@@ -53,8 +54,11 @@ test("a copy that fails or is aborted leaves nothing", async () => {
   const { build, copy } = setUp();
   const [entries, stop] = [await listTree(build), new AbortController()];
   const copying = copyTree(build, entries, copy, { signal: stop.signal });
-  while (!existsSync(copy)) await new Promise(setImmediate);
-  stop.abort();
+  // Aborts once the worker has the job, and before its reply can arrive.
+  vi.spyOn(Worker.prototype, "postMessage").mockImplementationOnce(function (this: Worker, message) {
+    this.postMessage(message);
+    queueMicrotask(() => stop.abort());
+  });
   await expect(copying).rejects.toThrow("aborted");
   expect(existsSync(copy)).toBe(false);
   await removeTree(join(build, "maps/99"));

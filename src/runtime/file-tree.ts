@@ -57,22 +57,23 @@ async function listEntries(
   const entries: TreeEntry[] = [];
   const visit = async (folder: string): Promise<void> => {
     for (const name of (await readdir(join(root, folder))).sort()) {
-      const file = join(root, folder, name);
+      const path = join(folder, name);
+      const file = join(root, path);
       if (skipped.includes(file) || skipped.includes(name)) continue;
       const stats = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
         // Node.js has replaced the bytes that it could not decode.
         if (cause.code !== "ENOENT" || !name.includes("\uFFFD")) throw cause;
-        throw new Error(`file names must be UTF-8, but ${JSON.stringify(join(folder, name))} is not. Rename it`, {
+        throw new Error(`file names must be UTF-8, but ${JSON.stringify(path)} is not. Rename it`, {
           cause,
         });
       });
-      const entry = { path: join(folder, name), mode: stats.mode & 0o777, size: 0, mtimeMs: 0, ctimeMs: 0 };
+      const entry = { path, mode: stats.mode & 0o777, size: 0, mtimeMs: 0, ctimeMs: 0 };
       if (stats.isFile())
         entries.push({ ...entry, kind: "file", size: stats.size, mtimeMs: stats.mtimeMs, ctimeMs: stats.ctimeMs });
       else if (stats.isSymbolicLink()) entries.push({ ...entry, kind: "link", target: await readlink(file) });
       else if (stats.isDirectory()) {
         entries.push({ ...entry, kind: "folder" });
-        await visit(entry.path);
+        await visit(path);
       }
     }
   };
@@ -140,7 +141,8 @@ async function createEntries(files: FileCalls, { from, to, entries, flags, left,
     if (kind === "folder") await files.mkdir(file, { mode: mode | 0o700 });
     else if (kind === "link") await files.symlink(target, file);
     else await files.copyFile(files.join(from, path), file, flags);
-    if (kind === "file") await files.utimes(file, new Date(mtimeMs), new Date(mtimeMs));
+    const time = new Date(mtimeMs);
+    if (kind === "file") await files.utimes(file, time, time);
     if (owner) await files.lchown(file, owner.uid, owner.gid);
     left[0] = (left[0] ?? 0) - size;
   }
