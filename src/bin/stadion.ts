@@ -45,6 +45,7 @@ process.exitCode = await runCommand(process.argv.slice(2), {
     open: () => process.stdin,
     ci: process.env.CI,
   }),
+  stdio: process,
   interrupted: interrupted.signal,
   hurried: hurried.signal,
   unread: unread.signal,

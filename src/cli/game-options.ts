@@ -20,6 +20,7 @@ export interface GameOptions extends WrapperOptions {
   readonly env?: readonly Variable[];
   readonly copy?: string;
   readonly reuse?: boolean;
+  readonly console?: boolean;
   readonly parameter?: ParameterValues;
 }
 
@@ -53,6 +54,7 @@ export function addGameOptions(
       notEmpty,
     )
     .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
+    .option("--console", "keep the game's standard input open, for the commands console and send")
     .option(
       "--parameter <name=default>",
       "start the game when it is allocated, with the match's value as NAME and $(NAME); repeatable",

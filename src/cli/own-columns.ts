@@ -1,18 +1,24 @@
 /** Client-side columns, for what the CRDs' own columns leave out. */
 
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { FLEETS } from "#api/agones/resources.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { AUTOSCALING_GROUP, type FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { isJsonObject, type JsonValue } from "#api/meta/json.ts";
+import { namesOf } from "#dashboard/match-names.ts";
+import { imageOf } from "#dashboard/summaries.ts";
 import type { AnyResource } from "#operations/resources.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { failingRevisions } from "#rules/fleet/rollout.ts";
+import type { Output } from "./output.ts";
 
 interface OwnColumns<T> {
   /** Where they are inserted among the server's columns. */
   readonly position: number;
   /** How many of the server's columns they replace, if it has those. */
   readonly replaces?: number;
+  /** Shown only with `-o wide`. */
+  readonly isWide?: boolean;
   readonly cells: Readonly<Record<string, (object: T) => JsonValue | undefined>>;
 }
 
@@ -43,16 +49,33 @@ const FLEET_COLUMNS: OwnColumns<Fleet> = {
   },
 };
 
+const GAMESERVER_COLUMNS: OwnColumns<GameServer> = {
+  position: Number.POSITIVE_INFINITY,
+  isWide: true,
+  cells: {
+    Players: ({ status: { lists, counters, players } = {} }) => {
+      const counted = counters?.players ?? players;
+      return lists?.players ? (lists.players.values?.length ?? 0) : counted && String(counted.count ?? 0);
+    },
+    Match: (server) => namesOf(server).matchId,
+    Build: ({ spec }) => imageOf(spec),
+  },
+};
+
 const COLUMNS = new Map<string, OwnColumns<never>>([
   [`${AUTOSCALING_GROUP}/FleetAutoscaler`, AUTOSCALER_COLUMNS],
   [`${FLEETS.group}/${FLEETS.kind}`, FLEET_COLUMNS],
+  [`${GAMESERVERS.group}/${GAMESERVERS.kind}`, GAMESERVER_COLUMNS],
 ]);
 
-export const hasOwnColumns = ({ group, kind }: AnyResource): boolean => COLUMNS.has(`${group}/${kind}`);
+export function ownColumns({ group, kind }: AnyResource, output: Output): OwnColumns<never> | undefined {
+  const own = COLUMNS.get(`${group}/${kind}`);
+  return own?.isWide && output !== "wide" ? undefined : own;
+}
 
 /** Inserts the resource's client-side columns, if it has any. The table's rows must include full objects. */
-export function withOwnColumns({ group, kind }: AnyResource, table: JsonValue): JsonValue {
-  const own = COLUMNS.get(`${group}/${kind}`);
+export function withOwnColumns(resource: AnyResource, output: Output, table: JsonValue): JsonValue {
+  const own = ownColumns(resource, output);
   if (!own || !isJsonObject(table) || !Array.isArray(table.rows)) return table;
   const definitions = Array.isArray(table.columnDefinitions) ? table.columnDefinitions : [];
   const rows = table.rows.filter(isJsonObject).map((row) => {

@@ -23,7 +23,7 @@ export function printerFor(options: ShowOptions, resource: AnyResource | undefin
   const { output } = options;
   if (isTable(output)) {
     const print = rowPrinter(options);
-    return resource ? (response) => print(withOwnColumns(resource, response)) : print;
+    return resource ? (response) => print(withOwnColumns(resource, output, response)) : print;
   }
   if (!isTemplate(output)) return textPrinter(output, resource);
   const template = compileTemplate(output.slice(output.indexOf("=") + 1));

@@ -6,10 +6,11 @@ import { programName } from "#operations/hints.ts";
 import { notEmpty } from "./arguments.ts";
 import type { ClusterFlags } from "./kubernetes-cluster.ts";
 import type { Terminal } from "./output.ts";
-import { type DivertSignals, Session } from "./session.ts";
+import { type DivertSignals, Session, type Stdio } from "./session.ts";
 
 export interface ProgramOptions {
   readonly terminal: Terminal;
+  readonly stdio: Stdio;
   /** Aborted by Ctrl-C, by SIGTERM, and when the terminal's window closes. */
   readonly interrupted: AbortSignal;
   /** Aborted by a second signal, whose name is the reason. About two seconds are left. */
@@ -84,6 +85,9 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     allocate: async () => (await import("./commands/allocate.ts")).addAllocate,
     match: async () => (await import("./commands/match.ts")).addMatch,
     logs: async () => (await import("./commands/logs.ts")).addLogs,
+    console: async () => (await import("./commands/console.ts")).addConsole,
+    send: async () => (await import("./commands/send.ts")).addSend,
+    exec: async () => (await import("./commands/exec.ts")).addExec,
     why: async () => (await import("./commands/why.ts")).addWhy,
     "pause-health": async () => (await import("./commands/pause-health.ts")).addPauseHealth,
     images: async () => (await import("./commands/images.ts")).addImages,

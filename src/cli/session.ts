@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import type { Readable, Writable } from "node:stream";
 import { InvalidArgumentError, Option } from "commander";
 import type { AgentPort } from "#local/agent.ts";
 import { agentSocket, type Connection, connect } from "#local/connection.ts";
@@ -9,8 +10,16 @@ import { compileTemplate } from "./json-path-template.ts";
 import type { KubernetesCluster } from "./kubernetes-cluster.ts";
 import { OUTPUT_FORMATS, type OutputFormat, type Terminal } from "./output.ts";
 
+/** The standard streams, for commands that connect them to a game server. */
+export interface Stdio {
+  readonly stdin: Readable & { readonly isTTY?: boolean };
+  readonly stdout: Writable & { readonly isTTY?: boolean };
+  readonly stderr: Writable & { readonly isTTY?: boolean };
+}
+
 export interface SessionOptions {
   readonly terminal: Terminal;
+  readonly stdio: Stdio;
   readonly interrupted: AbortSignal;
   readonly hurried: AbortSignal;
   readonly unread: AbortSignal;
@@ -27,6 +36,7 @@ export type DivertSignals = (handler: (signal: NodeJS.Signals) => void) => () =>
 /** Context shared by all commands. */
 export class Session {
   readonly terminal: Terminal;
+  readonly stdio: Stdio;
   /** Aborted by Ctrl-C or when standard output is closed. */
   readonly signal: AbortSignal;
   /** Aborted only by Ctrl-C. For commands that must continue after their output is closed. */
@@ -46,6 +56,7 @@ export class Session {
 
   constructor(options: SessionOptions) {
     this.terminal = options.terminal;
+    this.stdio = options.stdio;
     this.signal = AbortSignal.any([options.interrupted, options.unread]);
     this.interrupted = options.interrupted;
     this.hurried = options.hurried;

@@ -2,6 +2,7 @@
  * Runs the `stadion` CLI in this process, against the real API server on a real socket. Everything stops when the test
  * ends.
  */
+import { PassThrough } from "node:stream";
 import { onTestFinished } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -30,6 +31,8 @@ export interface Running {
   readonly out: readonly string[];
   readonly err: readonly string[];
   readonly ended: Promise<CommandResult>;
+  /** The standard streams, which only `console` and `exec` use. */
+  readonly stdio: Readonly<Record<"stdin" | "stdout" | "stderr", PassThrough>>;
   ctrlC(): void;
   /** Closes its output. */
   stopReading(): void;
@@ -104,6 +107,7 @@ export function startCommand(
   const [out, err]: [string[], string[]] = [[], []];
   const interrupt = new AbortController();
   const unread = new AbortController();
+  const stdio = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
   const code = runCommand(words(command), {
     terminal: {
       out: (text) => out.push(...text.split("\n")),
@@ -115,6 +119,7 @@ export function startCommand(
         },
       }),
     },
+    stdio,
     interrupted: interrupt.signal,
     hurried: new AbortController().signal,
     unread: unread.signal,
@@ -127,6 +132,7 @@ export function startCommand(
   return {
     out,
     err,
+    stdio,
     ended: code.then((code) => ({ code, out: out.join("\n"), err: err.join("\n") })),
     ctrlC: () => interrupt.abort(new Error("interrupted")),
     stopReading: () => unread.abort(new Error("unread")),

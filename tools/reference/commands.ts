@@ -8,6 +8,7 @@ export function stadionProgram(): Promise<Command> {
   const over = AbortSignal.abort();
   return createProgram({
     terminal: { out: () => {}, err: () => {} },
+    stdio: process,
     interrupted: over,
     hurried: over,
     unread: over,

@@ -87,6 +87,7 @@ export interface Container {
   readonly lifecycle?: { readonly postStart?: LifecycleHandler; readonly preStop?: LifecycleHandler };
   readonly terminationMessagePolicy?: "File" | "FallbackToLogsOnError";
   readonly stdin?: boolean;
+  readonly stdinOnce?: boolean;
   readonly tty?: boolean;
   readonly volumeMounts?: readonly VolumeMount[];
   readonly imagePullPolicy?: "Always" | "IfNotPresent" | "Never";

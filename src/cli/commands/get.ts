@@ -14,7 +14,7 @@ import { type AnyResource, isResource, Resources } from "#operations/resources.t
 import { references } from "../arguments.ts";
 import { oneByOne } from "../one-by-one.ts";
 import { isTable, type Output, TABLE } from "../output.ts";
-import { hasOwnColumns } from "../own-columns.ts";
+import { ownColumns } from "../own-columns.ts";
 import { addShowOptions, printerFor, type ShowOptions, writeResult } from "../printers.ts";
 import type { Session } from "../session.ts";
 import { describeOmitted, endedTable } from "../why/ended-table.ts";
@@ -172,7 +172,7 @@ export const acceptOf = (output: Output): string => (isTable(output) ? TABLE : "
 
 /** Client-side columns need the full objects. */
 export const tableQuery = (resource: AnyResource, output: Output): Readonly<Record<string, string>> =>
-  isTable(output) && hasOwnColumns(resource) ? { includeObject: "Object" } : {};
+  isTable(output) && ownColumns(resource, output) ? { includeObject: "Object" } : {};
 
 type Found = { readonly resource: AnyResource; readonly response: JsonValue };
 

@@ -142,6 +142,7 @@ async function run(
       protocol: options.protocol,
       env: options.env,
       reuse: options.reuse,
+      console: options.console,
       playersCommand: options.playersCommand,
       launch,
       replicas: options.replicas ?? before?.spec.replicas ?? 1,
@@ -212,7 +213,10 @@ async function run(
       protocolsOf(options.protocol),
     ) &&
     spec.template.spec?.containers?.some(
-      (container) => container.image === image && isDeepStrictEqual(container.env, options.env),
+      (container) =>
+        container.image === image &&
+        Boolean(container.stdin) === Boolean(options.console) &&
+        isDeepStrictEqual(container.env, options.env),
     ) === true;
   const servers = await waitForFleet({
     client,
@@ -312,6 +316,7 @@ function typedCommand(command: readonly string[], options: RunOptions): string {
     ...Object.keys(parameter).map((name) => `--parameter=${name}`),
     ...(copy ? [`--copy=${copy}`] : []),
     ...(reuse ? ["--reuse"] : []),
+    ...(options.console ? ["--console"] : []),
     ...(stopTarget && flags.length === 0 ? [`--stop-target=${stopTarget}`] : []),
   ];
   return `stadion run ${[...words, ...flags, "--", ...command].map(shellWord).join(" ")}`;
@@ -367,7 +372,7 @@ function manifest(
   }: Partial<Omit<RunOptions, "strategy">> & { strategy?: FleetStrategy; launch?: Launch },
 ) {
   const counters = countersFor(options);
-  const container = { name: "game-server", image, ...(env && { env }) };
+  const container = { name: "game-server", image, ...(env && { env }), ...(options.console && { stdin: true }) };
   return {
     apiVersion: "agones.dev/v1",
     kind: "Fleet",

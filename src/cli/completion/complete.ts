@@ -30,7 +30,14 @@ const OBJECT_COMMANDS: Readonly<Record<string, readonly string[] | undefined>> =
 };
 
 /** Commands whose `name` argument is a game server, and whether ended servers and `fleet/NAME` are accepted too. */
-const SERVER_COMMANDS: Readonly<Record<string, boolean>> = { logs: true, why: true, "pause-health": false };
+const SERVER_COMMANDS: Readonly<Record<string, boolean>> = {
+  logs: true,
+  why: true,
+  "pause-health": false,
+  console: false,
+  send: false,
+  exec: false,
+};
 
 /** The kinds that arguments and options of these names refer to. */
 const KINDS: Readonly<Record<string, string>> = {

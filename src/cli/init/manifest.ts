@@ -57,13 +57,14 @@ export function fleetOf(plan: FleetPlan): KubeObject {
   const requests = game ? { cpu: "100m", memory: "128Mi" } : { cpu: "20m", memory: "64Mi" };
   const command = game && [...wrapper, ...typed].map(escapeDollars);
   const nodeSelector = game && { [ARCH_LABEL]: game.architecture };
+  const container = { name: "game", image, command, env, stdin: plan.console, resources: { requests } };
   const server = {
     ports: [{ name: "default", protocol, containerPort: isFixed ? readyOnPort : CONTAINER_PORT }],
     counters: countersFor(plan),
     reuse: plan.reuse && { maxMatches: MAX_MATCHES },
     launch,
     health: launch?.readyOnPort ? undefined : { initialDelaySeconds: 30, periodSeconds: 5, failureThreshold: 3 },
-    template: { spec: { nodeSelector, containers: [{ name: "game", image, command, env, resources: { requests } }] } },
+    template: { spec: { nodeSelector, containers: [container] } },
   };
   const fleet = {
     apiVersion: "agones.dev/v1",
@@ -113,6 +114,7 @@ const FLEET_COMMENTS: Comments = {
   health: "A server is replaced if Health() is not called for this many periods.",
   initialDelaySeconds: "Raise this if the game takes longer to load.",
   nodeSelector: "Must match the --platform that the image is built for. The local cluster accepts any architecture.",
+  stdin: 'Keeps the game\'s input open for "stadion console" and "stadion send".',
   resources: "Requests decide how many servers fit on a node. Set them to what a full match uses.",
 };
 

@@ -11,9 +11,9 @@ export interface MatchOptions {
   readonly fleet?: string;
 }
 
-export const withMatchOptions = (command: Command): Command =>
+export const withMatchOptions = (command: Command, help = "only the match with this ID, running or ended"): Command =>
   command
-    .option("--match-id <id>", "only the match with this ID, running or ended", notEmpty)
+    .option("--match-id <id>", help, notEmpty)
     .option("--fleet <name>", "with --match-id, the match's fleet; needed if several use the ID", notEmpty)
     .hook("preAction", () => {
       const { fleet, matchId } = command.opts<MatchOptions>();

@@ -42,6 +42,8 @@ export interface PoolRequest {
   readonly signal: AbortSignal | undefined;
   /** Called when the request gets a connection, before anything is written to it. */
   readonly beforeSend?: (() => void) | undefined;
+  /** Creates the request, and takes over its connection if the server upgrades it. */
+  readonly upgrade?: ((options: RequestOptions) => ClientRequest) | undefined;
   /** Idle timeout while waiting for the response. */
   readonly responseTimeoutMs: number;
   /** Idle timeout while reading the body, or 0 for none. Time spent waiting for the consumer does not count. */
@@ -90,7 +92,8 @@ export async function openPool(address: ServerAddress, connections: number | und
       const tlsOptions = typeof tls === "function" ? await tls() : tls;
       if (destroyed) throw new Error("the connection pool is closed");
       return new Promise((resolve, reject) => {
-        const call = request({ ...target(address), ...trust, ...tlsOptions, agent, ...optionsOf(message) });
+        const create = message.upgrade ?? request;
+        const call = create({ ...target(address), ...trust, ...tlsOptions, agent, ...optionsOf(message) });
         if ("origin" in address) call.once("socket", (socket) => detectDeadPeer(socket, secure, address.origin));
         if (message.beforeSend) call.once("socket", message.beforeSend);
         underWay.add(call);
@@ -107,14 +110,9 @@ export async function openPool(address: ServerAddress, connections: number | und
           call.setTimeout(message.bodyTimeoutMs);
           // The reader sees the error. This prevents an uncaught exception before reading starts.
           response.on("error", () => {});
-          resolve({
-            code: response.statusCode ?? 0,
-            headers: response.headers,
-            warnings: warningsOf(response.headers.warning),
-            body: response,
-            text: () => textOf(response),
-          });
+          resolve(responseOf(response));
         });
+        if (message.upgrade) call.once("upgrade", (response) => resolve(responseOf(response)));
         call.end(message.body);
       });
     },
@@ -160,6 +158,14 @@ const optionsOf = ({ method, path, headers, body, signal, responseTimeoutMs }: P
   headers: { ...headers, ...(body !== undefined && { "content-length": String(Buffer.byteLength(body)) }) },
   ...(signal && { signal }),
   timeout: responseTimeoutMs,
+});
+
+const responseOf = (response: IncomingMessage): PoolResponse => ({
+  code: response.statusCode ?? 0,
+  headers: response.headers,
+  warnings: warningsOf(response.headers.warning),
+  body: response,
+  text: () => textOf(response),
 });
 
 const silence = (milliseconds: number): SilenceError =>

@@ -69,6 +69,7 @@ export function httpTransport(options: HttpTransportOptions): HttpTransport {
         body: encoded,
         signal: request.signal,
         beforeSend: request.beforeSend,
+        upgrade: request.upgrade,
         responseTimeoutMs: request.timeoutMs ?? requestTimeoutMs,
         bodyTimeoutMs,
       });

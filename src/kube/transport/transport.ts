@@ -1,3 +1,4 @@
+import type { ClientRequest, RequestOptions } from "node:http";
 import type { Method } from "#api/meta/exchange.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
@@ -24,6 +25,8 @@ export interface TransportRequest {
   readonly onResponse?: (code: number, warnings: readonly string[]) => void;
   /** Called by HTTP transports with the headers of every response, also of an error. */
   readonly onHeaders?: (headers: Readonly<Record<string, string | string[] | undefined>>) => void;
+  /** Creates each attempt's HTTP request, to upgrade its connection. After the upgrade, `text` gives an empty stream. */
+  readonly upgrade?: (options: RequestOptions) => ClientRequest;
 }
 
 /**

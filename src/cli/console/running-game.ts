@@ -1,0 +1,130 @@
+/** The game that `console`, `send` and `exec` act on. */
+import type { Command } from "commander";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeforeReady, isBeingDeleted, isDevelopment, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { Container } from "#api/core/pod.ts";
+import { PODS } from "#api/core/resources.ts";
+import { oneLine } from "#api/meta/printable.ts";
+import { isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
+import { createClient } from "#kube/api-client.ts";
+import type { Reader } from "#kube/client.ts";
+import { openRemoteCommand, type RemoteCommand, type RemoteRequest } from "#kube/remote-command.ts";
+import type { Transport } from "#kube/transport/transport.ts";
+import { StadionError } from "#operations/errors.ts";
+import { callMatches } from "#operations/match-calls.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { goesOn, namesOf } from "#rules/match/decide-match.ts";
+import { isInMatch } from "#rules/match/read.ts";
+import { systemClock } from "#runtime/clock.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, withoutKind } from "../arguments.ts";
+import { type MatchOptions, withMatchOptions } from "../match/match-options.ts";
+import type { Session } from "../session.ts";
+
+const CHECK_MS = 1000;
+
+export const withGameOptions = (command: Command, session: Session): Command =>
+  withMatchOptions(command, "the running match with this ID, in place of a server's name").addOption(
+    session.namespaceOption(),
+  );
+
+const readerUntil = (transport: Transport, signal: AbortSignal): Reader =>
+  createClient({ ...transport, exchange: (request) => transport.exchange({ ...request, signal }) });
+
+/** The name of the server, or undefined with `--match-id`. Throws `StadionError` unless exactly one of them is given. */
+export function serverNameIn(words: readonly string[], { matchId }: MatchOptions): string | undefined {
+  const [word] = words;
+  if (words.length !== (matchId ? 0 : 1) || word === "")
+    throw new StadionError("Usage", `specify one game server or --match-id, found ${JSON.stringify(words.join(" "))}`);
+  if (word && withoutKind(word, FLEET_KINDS) !== word)
+    throw new StadionError("Usage", `${word} is a fleet: specify one game server. Only "send --all" reaches several`);
+  return word && withoutKind(word, GAME_SERVER_KINDS);
+}
+
+/** The server with this name, or else the one that runs the match. */
+export async function findServer(
+  transport: Transport,
+  name: string | undefined,
+  { namespace, matchId = "", fleet = "" }: MatchOptions,
+  signal: AbortSignal,
+): Promise<GameServer> {
+  const client = readerUntil(transport, signal);
+  if (name) return client.get(GAMESERVERS, namespace, name);
+  const query = { namespace, matchId, fleet: withoutKind(fleet, FLEET_KINDS) };
+  const { state, gameServerName, matchUid, region } = await callMatches(transport, "getMatch", query, signal);
+  const refusal = (why: string) => new StadionError("Refused", `match ${oneLine(matchId)} ${why}`);
+  if (state === "Ended") throw refusal("has ended");
+  const server = await unlessNotFound(client.get(GAMESERVERS, namespace, String(gameServerName)));
+  if (server && isInMatch(server) && namesOf(server).matchUids.includes(String(matchUid))) return server;
+  throw refusal(server || !region ? "has ended" : `is not in this cluster: its region is ${oneLine(String(region))}`);
+}
+
+/** Why no game would read a line now. Undefined if one would. */
+export function whyNoGame(server: GameServer): string | undefined {
+  if (isBeingDeleted(server) || isTerminal(server)) return "it is stopping";
+  if (launchesOnAllocation(server.spec) && !isInMatch(server)) return "its game starts only with a match";
+  return runOf(server) > 1 && isBeforeReady(server) ? "it is between two matches" : undefined;
+}
+
+/** One run of a server's game, and its match. A game without a match takes on the next one. */
+export class RunningGame {
+  readonly namespace: string;
+  readonly name: string;
+  readonly container: Container;
+  readonly #transport: Transport;
+  #server: GameServer;
+
+  /** Throws `StadionError` if the server has no running container. */
+  static async of(transport: Transport, server: GameServer, signal: AbortSignal): Promise<RunningGame> {
+    const { namespace = "", name = "" } = server.metadata;
+    if (isDevelopment(server))
+      throw new StadionError("Refused", `game server ${name} was started manually: use the terminal where it runs`);
+    const pod = await unlessNotFound(readerUntil(transport, signal).get(PODS, namespace, name));
+    // Admission fills in the name, also under Agones.
+    const isGame = (each: { readonly name: string }): boolean => each.name === server.spec.container;
+    const container = pod?.spec?.containers?.find(isGame);
+    if (!container || !pod?.status?.containerStatuses?.find(isGame)?.state?.running)
+      throw new StadionError("Refused", `game server ${name} has no process (state ${server.status?.state ?? "none"})`);
+    return new RunningGame(transport, server, container);
+  }
+
+  private constructor(transport: Transport, server: GameServer, container: Container) {
+    this.namespace = server.metadata.namespace ?? "";
+    this.name = server.metadata.name ?? "";
+    this.container = container;
+    this.#transport = transport;
+    this.#server = server;
+  }
+
+  /** For a message, once `isOver` is true. */
+  get ending(): string {
+    return `the ${isInMatch(this.#server) ? "match" : "game"} on ${this.name} has ended`;
+  }
+
+  open(request: Omit<RemoteRequest, "namespace" | "pod" | "container">): Promise<RemoteCommand> {
+    const { namespace, name: pod, container } = this;
+    return openRemoteCommand(this.#transport, { ...request, namespace, pod, container: container.name });
+  }
+
+  /** Reads the server again. */
+  async isOver(signal: AbortSignal): Promise<boolean> {
+    const server = this.#server;
+    const now = await unlessNotFound(readerUntil(this.#transport, signal).get(GAMESERVERS, this.namespace, this.name));
+    if (!now || now.metadata.uid !== server.metadata.uid || runOf(now) !== runOf(server) || whyNoGame(now)) return true;
+    if (isInMatch(server) && !goesOn({ names: namesOf(server), server }, now)) return true;
+    // Checks can overlap, and one that began before the allocation must not undo it.
+    if (isInMatch(now)) this.#server = now;
+    return false;
+  }
+
+  /** Resolves once `isOver` is true. It waits out an outage. */
+  async ended(signal: AbortSignal): Promise<void> {
+    const unlessOutage = (error: unknown): boolean => {
+      if (isRejected(error) && !isThrottled(error)) throw error;
+      return false;
+    };
+    do await systemClock.sleep(CHECK_MS, signal);
+    while (!(await this.isOver(signal).catch(unlessOutage)));
+  }
+}
