@@ -9,7 +9,8 @@ import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
 import { RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
 
-const ALL_FLAGS = "--env A=1 --parameter MAP=harbor --reuse --protocol TCP --stop-target Game --ready-on-log up";
+const ALL_FLAGS =
+  "--env A=1 --parameter MAP=harbor --reuse --console --protocol TCP --stop-target Game --ready-on-log up";
 
 async function setUp(keepsRecord = true) {
   const { run, client, dataDir } = await openCommandLine();
@@ -130,4 +131,15 @@ test("a fleet that began with Recreate can change its strategy again and again, 
   expect(await release("--strategy RollingUpdate")).toEqual(rolling("50%"));
   expect(await release("--strategy Recreate")).toMatchObject({ type: "Recreate" });
   expect(await release("--strategy RollingUpdate")).toEqual(rolling("50%"));
+});
+
+test("--console sets stdin, and a release without the flag removes only what run has set", async () => {
+  const { release, set, stored } = await setUp();
+  const stdinAfter = async (flags: string) => {
+    expect((await release(flags)).code).toBe(0);
+    return (await stored()).spec.template.spec?.template.spec?.containers?.[0]?.stdin;
+  };
+  expect([await stdinAfter("--console"), await stdinAfter("")]).toEqual([true, undefined]);
+  await set("template/spec/containers/0/stdin", false);
+  expect(await stdinAfter("--console")).toBe(true);
 });

@@ -215,7 +215,7 @@ async function run(
     spec.template.spec?.containers?.some(
       (container) =>
         container.image === image &&
-        Boolean(container.stdin) === Boolean(options.console) &&
+        (!options.console || container.stdin) &&
         isDeepStrictEqual(container.env, options.env),
     ) === true;
   const servers = await waitForFleet({

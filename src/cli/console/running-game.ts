@@ -1,7 +1,13 @@
 /** The game that `console`, `send` and `exec` act on. */
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeforeReady, isBeingDeleted, isDevelopment, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import {
+  isActive,
+  isBeforeReady,
+  isBeingDeleted,
+  isDevelopment,
+  isTerminal,
+} from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Container } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -84,7 +90,8 @@ export class RunningGame {
     // Admission fills in the name, also under Agones.
     const isGame = (each: { readonly name: string }): boolean => each.name === server.spec.container;
     const container = pod?.spec?.containers?.find(isGame);
-    if (!container || !pod?.status?.containerStatuses?.find(isGame)?.state?.running)
+    // A game can be Ready before the kubelet has reported its start.
+    if (!container || !(isActive(server) || pod?.status?.containerStatuses?.find(isGame)?.state?.running))
       throw new StadionError("Refused", `game server ${name} has no process (state ${server.status?.state ?? "none"})`);
     return new RunningGame(transport, server, container);
   }
