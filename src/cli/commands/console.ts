@@ -48,11 +48,18 @@ async function runConsole(session: Session, name: string | undefined, options: C
   const game = await gameWithInput(transport, await findServer(transport, name, options, signal), signal);
   const screen = openScreen(session, signal, () => stop.abort());
   screen.note(`Connected to ${game.name}. To leave the game running and exit, press Ctrl-C or Ctrl-D.`);
+  const input = { isWriting: false };
+  // A write that is under way reports its own outcome.
+  const reportEnd = async (): Promise<void> => {
+    do await game.ended(signal);
+    while (input.isWriting);
+    screen.note(`Disconnected: ${game.ending}.`);
+  };
   try {
     await Promise.race([
       showLog(transport, game, screen, options.tail, signal),
-      sendLines(game, screen, signal),
-      game.ended(signal).then(() => screen.note(`Disconnected: ${game.ending}.`)),
+      sendLines(game, screen, input, signal),
+      reportEnd(),
     ]);
   } catch (error) {
     if (!stop.signal.aborted) throw error;
@@ -62,8 +69,14 @@ async function runConsole(session: Session, name: string | undefined, options: C
 }
 
 /** A person can try a line again. A script stops at the first failure, because its next line may depend on that one. */
-async function sendLines(game: RunningGame, screen: Screen, signal: AbortSignal): Promise<void> {
+async function sendLines(
+  game: RunningGame,
+  screen: Screen,
+  input: { isWriting: boolean },
+  signal: AbortSignal,
+): Promise<void> {
   for await (const line of screen.lines) {
+    input.isWriting = true;
     try {
       checkLine(line);
       await writeLine(game, line, withWriteLimit(signal));
@@ -71,6 +84,7 @@ async function sendLines(game: RunningGame, screen: Screen, signal: AbortSignal)
       if (!screen.isInteractive || signal.aborted) throw error;
       screen.note(`error: ${messageOf(error)}`);
     }
+    input.isWriting = false;
   }
 }
 

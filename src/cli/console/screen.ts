@@ -42,6 +42,8 @@ export function openScreen({ stdio, terminal }: Session, signal: AbortSignal, le
     return result;
   };
   editor.on("SIGINT", leave);
+  // Readline stays paused after Ctrl-Z.
+  editor.on("SIGCONT", () => editor.resume());
   editor.on("line", (line) => {
     // When a terminal is lost, readline reports the unfinished line too.
     if (stdin.readableEnded) return;
