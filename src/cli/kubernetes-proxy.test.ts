@@ -3,6 +3,8 @@ import { createServer as createHttpServer } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { WebSocketServer } from "ws";
+import { openRemoteCommand } from "#kube/remote-command.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
@@ -49,7 +51,9 @@ describe("a request through a proxy", async () => {
 
   /** Every tunnel leads to one API server. */
   async function setUp(scheme: "http" | "socks5", host: string, reply = "200 OK") {
-    const api = await listen(createHttpsServer({ key: issued.key, cert: issued.certificate }, (_, to) => to.end("1")));
+    const server = createHttpsServer({ key: issued.key, cert: issued.certificate }, (_, to) => to.end("1"));
+    new WebSocketServer({ server }).on("connection", (socket) => socket.send(Buffer.from('\x03{"status":"Success"}')));
+    const api = await listen(server);
     const tunnels: string[] = [];
     const tunnel = (socket: Socket, target: string, greeting: string | Buffer) => {
       tunnels.push(target);
@@ -74,7 +78,13 @@ describe("a request through a proxy", async () => {
     const access = { server: `https://${host}`, namespace: "default", authority: authority.certificate };
     const transport = httpsTransport(access, { newAgent });
     onTestFinished(() => transport.close());
-    return { tunnels, get: () => transport.exchange({ method: "GET", path: "/version" }) };
+    const exec = async () => {
+      const { signal } = new AbortController();
+      const request = { namespace: "default", pod: "a", container: "game", command: ["ls"], stdin: true, signal };
+      using remote = await openRemoteCommand(transport, request);
+      return await remote.exitCode();
+    };
+    return { tunnels, exec, get: () => transport.exchange({ method: "GET", path: "/version" }) };
   }
 
   test.each([
@@ -82,13 +92,15 @@ describe("a request through a proxy", async () => {
     ["http", "127.0.0.9"],
     ["socks5", "api.test"],
   ] as const)("with %s reaches %s, and reuses its tunnel", async (scheme, host) => {
-    const { tunnels, get } = await setUp(scheme, host);
+    const { tunnels, get, exec } = await setUp(scheme, host);
     expect([await get(), await get()]).toEqual([1, 1]);
     expect(tunnels).toEqual([`${host}:443`]);
+    expect([await exec(), tunnels.length]).toEqual([0, 2]);
   });
 
   test.each(["http", "socks5"] as const)("with %s still checks the server's certificate", async (scheme) => {
-    const { get } = await setUp(scheme, "other.test");
+    const { get, exec } = await setUp(scheme, "other.test");
+    await expect(exec()).rejects.toThrow(/certificate/);
     await expect(get()).rejects.toThrow(/certificate/);
   });
 
