@@ -31,6 +31,7 @@ export function addSend(program: Command, session: Session): void {
     )
     .argument("[server]", "game server name, or fleet/NAME with --all")
     .argument("[line]", `at most ${MAX_LINE_BYTES} bytes, without control characters`)
+    .allowExcessArguments()
     .option("--all", "write to every running game of the fleet")
     .addHelpText(
       "after",

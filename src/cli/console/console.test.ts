@@ -48,8 +48,14 @@ async function setUp() {
   await once(front.listen(join(dataDir, "api.sock")), "listening");
   onTestFinished(() => void front.close().closeAllConnections());
   const start = (...words: string[]) => startCommand(["--data-dir", dataDir, ...words]);
-  async function addServer(name: string, container: object = { stdin: true }, state = "Allocated"): Promise<void> {
-    await client.create(GAMESERVERS, gameServer(name, { [FLEET_LABEL]: "arena" }));
+  async function addServer(
+    name: string,
+    container: object = { stdin: true },
+    state = "Allocated",
+    spec = {},
+  ): Promise<void> {
+    const server = gameServer(name, { [FLEET_LABEL]: "arena" });
+    await client.create(GAMESERVERS, { ...server, spec: { ...server.spec, ...spec } });
     await patch(name, { status: { state } });
     const containers = [
       { name: "agones-gameserver-sidecar", image: "sdk" },
@@ -97,7 +103,23 @@ describe("with a cluster", { tags: "linux" }, () => {
     await addServer("none", {});
     await addServer("once", { stdin: true, stdinOnce: true });
     await addServer("over", { stdin: true }, "Shutdown");
-    for (const [name, message] of Object.entries({ none: "run --console", once: "stdinOnce", over: "stopping" }))
+    const input = { stdin: true, command: ["./game"] };
+    const game = { template: { spec: { containers: [{ name: "game", image: "game:1", ...input }] } } };
+    await addServer("idle", input, "Ready", { ...game, launch: { when: "Allocated" } });
+    await addServer("loading", input, "Allocated", { ...game, launch: { when: "Allocated" } });
+    await addServer("tty", { ...input, tty: true }, "Ready", {
+      ...game,
+      launch: { readyOnPort: "default", stopCommand: ["quit"] },
+    });
+    const messages = {
+      none: "run --console",
+      once: "stdinOnce",
+      over: "stopping",
+      idle: "only with a match",
+      loading: "starting",
+      tty: "Remove tty",
+    };
+    for (const [name, message] of Object.entries(messages))
       for (const result of [await run("send", name, "x"), await run("console", name)])
         expect(result).toMatchObject({ code: 1, err: expect.stringContaining(message) });
     expect(node.calls).toEqual([]);

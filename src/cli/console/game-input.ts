@@ -30,10 +30,14 @@ export async function gameWithInput(
   const why = whyNoGame(server);
   if (why) throw refusal(why);
   const game = await RunningGame.of(transport, server, signal);
-  const { name, stdin, stdinOnce } = game.container;
+  const { name, stdin, stdinOnce, tty } = game.container;
   if (!stdin) throw refusal(`release it with "stdin: true" on its container ${name}, or with "run --console"`);
   if (stdinOnce)
     throw refusal(`leaving would close it, because its container ${name} has stdinOnce. Remove that field`);
+  if (tty && server.spec.launch?.stopCommand?.length)
+    throw refusal(
+      `with launch.stopCommand, a terminal's input does not reach the game. Remove tty from its container ${name}`,
+    );
   return game;
 }
 

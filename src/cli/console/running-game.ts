@@ -19,7 +19,7 @@ import { openRemoteCommand, type RemoteCommand, type RemoteRequest } from "#kube
 import type { Transport } from "#kube/transport/transport.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
-import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
+import { isLaunching, launchesOnAllocation, needsRunner } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { goesOn, namesOf } from "#rules/match/decide-match.ts";
 import { isInMatch } from "#rules/match/read.ts";
@@ -70,7 +70,8 @@ export async function findServer(
 export function whyNoGame(server: GameServer): string | undefined {
   if (isBeingDeleted(server) || isTerminal(server)) return "it is stopping";
   if (launchesOnAllocation(server.spec) && !isInMatch(server)) return "its game starts only with a match";
-  return runOf(server) > 1 && isBeforeReady(server) ? "it is between two matches" : undefined;
+  // The runner drops the lines that arrive before it has started the game.
+  return needsRunner(server.spec) && (isBeforeReady(server) || isLaunching(server)) ? "it is starting" : undefined;
 }
 
 /** One run of a server's game, and its match. A game without a match takes on the next one. */
