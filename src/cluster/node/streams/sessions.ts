@@ -28,7 +28,9 @@ const NEWLINE = 0x0a;
 /** Throws a `StatusError` if the request cannot be served. Nothing happens until the session is called. */
 export function sessionFor(query: StreamQuery, sources: PodLogSources): Session {
   const { kind, namespace, pod, container, stdin, stdout, stderr } = query;
-  if (query.tty)
+  // A terminal makes no difference to a client that only writes lines.
+  const onlyWrites = kind === "attach" && !stdout && !stderr;
+  if (query.tty && !onlyWrites)
     throw badRequest(
       `the local cluster has no terminals. ${kind === "exec" ? "Use -i without -t." : "Remove tty from the container, or use `stadion console`."}`,
     );
@@ -44,6 +46,7 @@ export function sessionFor(query: StreamQuery, sources: PodLogSources): Session 
   if (kind === "exec") return (channels) => runCommand(query, reached, channels);
   if (stdin && !containersOf(worker.pod).find(({ name }) => name === container)?.stdin)
     throw badRequest(`${subject} takes no input. Set stdin: true on it, or use \`stadion run --console\`.`);
+  if (onlyWrites) return (channels) => writeLines(reached.live, channels).then(() => 0);
   return (channels) => attach(query, reached.live, sources, channels);
 }
 
@@ -96,14 +99,18 @@ async function attach(
   const copyInput = async (): Promise<void> => {
     // The game's reply must not come before the place from which the log is followed.
     if (live.pid?.()) await opened.promise;
-    for await (const line of linesOf(input, closed)) {
-      if (!live.write) throw new Error("this container takes no input");
-      await live.write(line);
-    }
+    await writeLines(live, { input, closed });
   };
   if (!stdin) input.resume();
   await Promise.race([copyOutput(), ...(stdin ? [copyInput()] : [])]).finally(() => over.abort());
   return 0;
+}
+
+async function writeLines(live: LiveContainer, { input, closed }: Pick<Channels, "input" | "closed">): Promise<void> {
+  for await (const line of linesOf(input, closed)) {
+    if (!live.write) throw new Error("this container takes no input");
+    await live.write(line);
+  }
 }
 
 /** An unfinished last line gets a line break, or is dropped if the connection was lost. */
