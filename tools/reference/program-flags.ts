@@ -35,11 +35,13 @@ export function programSection(program: Program, flags = flagsOf(program)): stri
   ].join("\n\n");
 }
 
+const isSetIn = (chart: string, { name }: Flag): boolean => new RegExp(`\\b${variableOf(name)}:`).test(chart);
+
 /** Only names the flags that the chart sets, because users change those through its values. */
 function componentSection(program: Program, flags: readonly Flag[], chart: string): string {
   const { managed, other = [] } = Object.groupBy(
     flags.filter((flag) => flag.program === program.name),
-    ({ name }) => (new RegExp(`\\b${variableOf(name)}:`).test(chart) ? "managed" : "other"),
+    (flag) => (isSetIn(chart, flag) ? "managed" : "other"),
   );
   const section = programSection(program, other);
   return managed ? `${section}\n\nThe chart sets ${managed.map(spelling).join(", ")}.` : section;
@@ -61,6 +63,9 @@ export function componentReference(programs: readonly Program[], templatesOf: (p
   const effective = flags.filter((flag) => !isIgnored(flag));
   const groups = [...Map.groupBy(effective, (flag) => `${flag.name} ${meaning(flag)}`).values()];
   const shared = groups.filter((uses) => uses.length > 1).sort((a, b) => b.length - a.length);
+  const { managed, other = [] } = Object.groupBy(shared, (uses) =>
+    uses.every((flag) => isSetIn(templatesOf(flag.program), flag)) ? "managed" : "other",
+  );
   const own = groups.filter((uses) => uses.length === 1).flat();
   const ignored = flags
     .filter(isIgnored)
@@ -71,8 +76,9 @@ export function componentReference(programs: readonly Program[], templatesOf: (p
     "### Shared flags",
     table(
       ["Flag", "Components", "Meaning"],
-      shared.map((uses) => sharedRow(uses, programs.length)),
+      other.map((uses) => sharedRow(uses, programs.length)),
     ),
+    ...(managed ? [`The chart sets ${managed.map((uses) => spelling(uses[0] as Flag)).join(", ")}.`] : []),
     `These flags of Agones are accepted and ignored: ${[...new Set(ignored)].join(", ")}.`,
     ...programs.map((each) => componentSection(each, own, templatesOf(each.name))),
   ].join("\n\n");

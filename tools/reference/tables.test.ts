@@ -78,3 +78,11 @@ test("a component's own flag is described unless the chart sets it", () => {
   expect(rowsWith(page, "Flag")).toEqual([{ Flag: "`--file`", Meaning: "a file" }]);
   expect(page).toContain("The chart sets `--key-file`.");
 });
+
+test("a shared flag is described unless the chart sets it for every component", () => {
+  const option = text({ default: undefined, help: "a file" });
+  const programs = ["a", "b"].map((name) => ({ name, about: "", options: { file: option, "key-file": option } }));
+  const page = componentReference(programs, (name) => (name === "a" ? "KEY_FILE: /key FILE: /a" : "KEY_FILE: /key"));
+  expect(rowsWith(page, "Flag")).toEqual([{ Flag: "`--file`", Components: "all", Meaning: "a file" }]);
+  expect(page).toContain("The chart sets `--key-file`.");
+});
