@@ -61,9 +61,13 @@ export class OwnWrites<T extends KubeObject> {
     return this.#entryAheadOf(cached)?.object ?? cached;
   }
 
-  /** The latest known versions of an owner's objects, including those that are not cached yet. */
-  ownedBy(owner: KubeObject): readonly T[] {
-    const cached = this.#informer.lister.byIndex(BY_OWNER, owner.metadata.uid ?? "");
+  /** The names of an owner's objects whose writes or removal the cache does not show yet. */
+  namesAhead(owner: KubeObject): readonly (string | undefined)[] {
+    return this.#entriesOf(owner).map(([, { object }]) => object.metadata.name);
+  }
+
+  /** The latest known versions of an owner's objects, including those that are not cached yet. `cached` may be a part of them. */
+  ownedBy(owner: KubeObject, cached = this.#informer.lister.byIndex(BY_OWNER, owner.metadata.uid ?? "")): readonly T[] {
     const entries = this.#entriesOf(owner).map(([, entry]) => entry);
     if (entries.length === 0) return cached;
     const names = new Set(entries.map(({ object }) => object.metadata.name));

@@ -93,9 +93,9 @@ function replacementBlocked(snapshot: ConditionsSnapshot): SetConditionState<"Re
 }
 
 function waitingForExit(snapshot: ConditionsSnapshot): SetConditionState<"WaitingForExit"> | undefined {
-  const { set, servers, predecessors = [] } = snapshot;
+  const { set, servers, steadyCount = 0, predecessors = [] } = snapshot;
   const [last] = predecessors.toSorted(anyOf<GameServer>((a, b) => overdueAt(b) - overdueAt(a) || 0, byName));
-  if (!last || servers.filter(isReplica).length >= set.spec.replicas) return undefined;
+  if (!last || servers.filter(isReplica).length + steadyCount >= set.spec.replicas) return undefined;
   const limit = overdueAt(last) < Infinity ? `, until ${timeText(overdueAt(last))} at the latest` : "";
   const message = `the next server waits for the game of ${last.metadata.name} to save and exit${limit}`;
   return { status: "True", reason: "PreviousGameRunning", message };
@@ -109,9 +109,9 @@ function waitingForPlayers({ servers }: ConditionsSnapshot): SetConditionState<"
 }
 
 function available(snapshot: ConditionsSnapshot, problems: readonly StartProblem[]): SetConditionState<"Available"> {
-  const { set, servers } = snapshot;
+  const { set, servers, steadyCount = 0 } = snapshot;
   const wanted = set.spec.replicas;
-  const living = servers.filter(isReplica).length;
+  const living = servers.filter(isReplica).length + steadyCount;
   if (wanted === 0 && living === 0) return { status: "True", reason: "NoServersWanted", message: "" };
   const starting = startingServers(servers);
   const stuck = starting.filter((server) => timeLeft(server, snapshot) <= 0).length;

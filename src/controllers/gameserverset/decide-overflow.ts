@@ -30,6 +30,10 @@ const overflowOf = ({
     ? { ...allocationOverflow, annotations: { ...allocationOverflow?.annotations, [LAST_RUN_ANNOTATION]: "Surplus" } }
     : allocationOverflow;
 
+/** False if `decideOverflow` would mark none of this many Allocated servers. */
+export const mayOverflow = (set: GameServerSet, allocated: number): boolean =>
+  allocated > set.spec.replicas && hasMarks(overflowOf(set));
+
 /**
  * Applies the overflow labels and annotations to Allocated servers in excess of the set's replicas, so that the game
  * can tell that it is surplus. Returns the updated servers in deletion order, after any for which `goesFirst` is true.

@@ -15,6 +15,7 @@ import {
   removedFirst,
   type Surroundings,
 } from "./decide-replacements.ts";
+import type { Steady } from "./roster.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
@@ -28,6 +29,8 @@ export interface ScaleSnapshot extends Surroundings, Pick<PlayerWaitSnapshot, "w
   readonly set: GameServerSet;
   /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
+  /** The servers that `servers` leaves out. */
+  readonly steady?: Pick<Steady, "count" | "ready">;
   readonly nodes: ReadonlyMap<string, NodeServerCounts>;
   readonly limits: ScaleLimits;
   /** Milliseconds since the epoch. */
@@ -87,7 +90,7 @@ const isPending = (server: GameServer): boolean => {
  * A server that waits for its players counts again if the set needs it, unless it is marked for replacement.
  */
 export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
-  const { set, servers, limits, now, creationBudget, surge, replacementBudget } = snapshot;
+  const { set, servers, steady, limits, now, creationBudget, surge, replacementBudget } = snapshot;
   const target = set.spec.replicas;
   const unusable: GameServer[] = [];
   const up: GameServer[] = [];
@@ -111,7 +114,7 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
 
   const replacements = decideReplacements(up);
   const { pairs, waiting, replaced } = replacements;
-  const surplus = up.length - pairs.length - target;
+  const surplus = up.length + (steady?.count ?? 0) - pairs.length - target;
   const mayGrow = !set.metadata.deletionTimestamp && surplus <= 0;
   // A rollout may have claimed the surge since these were created, or a marked server may have returned from a match.
   const excess = pairs
@@ -127,8 +130,10 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const creations = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
   const create = Math.min(missing, creations);
 
-  const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced;
-  const players = decidePlayerWaits([...unusable, ...unneeded, ...excess, ...vacated], snapshot);
+  const ready = surplus > 0 && steady ? steady.ready() : [];
+  const unneeded = surplus > 0 ? surplusServers(snapshot, [...ready, ...up], replacements, surplus) : replaced;
+  const unwanted = [...unusable, ...unneeded, ...excess, ...vacated];
+  const players = decidePlayerWaits(unwanted, { ...snapshot, servers: [...ready, ...servers] });
   const remove = players.remove.slice(0, limits.maxDeletions);
   const waits = players.updates.slice(0, limits.maxDeletions);
   const isCutShort = players.remove.length + players.updates.length > remove.length + waits.length;

@@ -7,7 +7,7 @@ function delays(changes: readonly number[], minDelayMs = 0) {
   const pacer = new PassPacer(new FakeClock());
   return changes.map((count) => {
     const [first] = Array.from({ length: count }, () => pacer.changed(minDelayMs));
-    pacer.passed(40);
+    pacer.passed();
     return first;
   });
 }

@@ -79,8 +79,8 @@ export class StartFailures {
   }
 
   /**
-   * Checks all servers of the set and returns the failure that began a new round, if any. `isExempt` excludes servers
-   * that failed for an outside reason, such as a lost node.
+   * Checks the set's servers and returns the failure that began a new round, if any. `isExempt` excludes servers that failed
+   * for an outside reason, such as a lost node. A server that `hasStarted` may be left out, until `resume` is called for it.
    */
   observe(
     servers: readonly GameServer[],
@@ -123,6 +123,24 @@ export class StartFailures {
           since: now,
           start: isShutdown(server) ? "settled" : "starting",
         });
+  }
+
+  /** True once this run of the server can no longer affect the back-off, however it ends. */
+  hasStarted(server: GameServer): boolean {
+    const tracked = this.#servers.get(nameOf(server));
+    return tracked?.start === "settled" && tracked.run === runOf(server) && !!tracked.life.wasUseful;
+  }
+
+  /** Tracks a server again that `hasStarted`. Call it with that version, before reporting a change. */
+  resume(server: GameServer): void {
+    this.#servers.set(nameOf(server), {
+      round: this.#round,
+      run: runOf(server),
+      life: { generation: 0, wasUseful: true },
+      since: 0,
+      start: "settled",
+      isScheduled: !!server.status?.nodeName,
+    });
   }
 
   /** Records a Ready call, which `observe` would miss if the server ended between two reconciles. */
@@ -266,14 +284,9 @@ export class StartFailures {
   }
 
   #checkRunning(server: GameServer, tracked: TrackedServer, now: number): void {
+    const isSuccess = this.#backOff ? !this.#shortLives.isRepeating : tracked.life.wasUseful;
     if (server.metadata.deletionTimestamp) tracked.start = "settled";
-    // The age is checked last, so a healthy set does not parse thousands of timestamps.
-    else if (
-      tracked.start === "calledReady" &&
-      this.#backOff &&
-      !this.#shortLives.isRepeating &&
-      isStable(server, now)
-    ) {
+    else if (tracked.start === "calledReady" && isSuccess && isStable(server, now)) {
       tracked.start = "settled";
       this.#resetFailures();
     }

@@ -42,6 +42,8 @@ interface TestSnapshot {
   readonly fleet: Fleet | undefined;
   readonly fleetSets: readonly GameServerSet[];
   readonly servers: readonly GameServer[];
+  /** How many ordinary servers `servers` leaves out. */
+  readonly steadyCount?: number;
   readonly isStuck: (server: GameServer) => boolean;
   /** The time since the server got its node. */
   readonly ageMs: (server: GameServer) => number;
@@ -72,7 +74,7 @@ export class TestRuns {
   #readyAt = new Map<string | undefined, number>();
 
   plan(snapshot: TestSnapshot): TestPlan {
-    const { set, fleet, servers, isStuck, ageMs, now } = snapshot;
+    const { set, fleet, servers, steadyCount = 0, isStuck, ageMs, now } = snapshot;
     if (!launchesOnAllocation(set.spec.template.spec)) return { budget: Infinity, finished: [] };
     const tests = servers.filter((server) => isTestServer(server) && !hasEnded(server));
     if (!fleet) return { budget: Infinity, finished: tests };
@@ -88,6 +90,7 @@ export class TestRuns {
       (passed && !mustRestart) ||
       tests.some(hasFailedRestart) ||
       fleet.status?.rollout?.stableGameServerSet === set.metadata.name ||
+      steadyCount > 0 ||
       servers.some((each) => !isTestServer(each) && testRunMs(each) === undefined);
     if (this.#hasPassed) return { budget: Infinity, finished: tests };
     if (mustRestart) {

@@ -53,6 +53,8 @@ export interface FailedStart {
 
 export interface StartSnapshot extends PodEvidence {
   readonly servers: readonly GameServer[];
+  /** How many servers that are Ready or in use `servers` leaves out. */
+  readonly steadyCount?: number;
   /** The API server's error message, if it rejected a server creation. */
   readonly rejection: string | undefined;
   /** The latest failure; undefined unless starts are failing. */
@@ -115,8 +117,8 @@ export function findStartProblems(wanted: number, snapshot: StartSnapshot): Star
 }
 
 function presentProblems(wanted: number, snapshot: StartSnapshot): StartProblem[] {
-  const { servers, rejection, backOff, why, obstacleOf } = snapshot;
-  const living = servers.filter((server) => !isBeingDeleted(server)).length;
+  const { servers, steadyCount = 0, rejection, backOff, why, obstacleOf } = snapshot;
+  const living = servers.filter((server) => !isBeingDeleted(server)).length + steadyCount;
   if (rejection !== undefined && living < wanted)
     return [{ reason: "CreationRefused", detail: `failed to create game servers: ${rejection}` }];
   const starting = startingServers(servers).toSorted(anyOf(byAge, byName));
