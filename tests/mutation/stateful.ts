@@ -37,7 +37,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   ),
   sets: inside(
     "controllers",
-    ["gameserverset/{controller,server-requests,making-room,pass-pacer}", "own-writes"],
+    ["gameserverset/{controller,reconciler,roster,write-status,server-requests,making-room,pass-pacer}", "own-writes"],
     ["gameserverset/*", "{own-writes,fleet-conditions,launching-fleet}", "fleet/recreate"],
   ),
   "allocation-keys": inside(
