@@ -127,7 +127,7 @@ async function askAll(
         place.serve("checkMatches", sent, { ...call, deadline, signal }),
       );
       for (const match of reply.ended)
-        if (unclaimed.delete(match.matchUid)) ended.push({ ...match, region: place.region });
+        if (unclaimed.delete(match.matchUid)) ended.push(Object.assign(match, { region: place.region }));
       const missing = new Set(reply.missing);
       for (const matchUid of unclaimed.keys()) if (!missing.has(matchUid)) unclaimed.delete(matchUid);
       if (unclaimed.size === 0) claimed.resolve();

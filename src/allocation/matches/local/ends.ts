@@ -56,7 +56,7 @@ export class LocalEnds {
         const match = this.message(check);
         // A few long IDs would make the whole response too large. The caller has its own copy.
         const matchId = match.matchId.length > MAX_MATCH_ID_LENGTH ? "" : match.matchId;
-        response.ended.push({ ...match, matchUid, matchId });
+        response.ended.push(Object.assign(match, { matchUid, matchId }));
       }
     }
     return response;
@@ -72,7 +72,12 @@ export class LocalEnds {
     const cached = this.#servers.lister.get(`${names.namespace}/${names.gameServerName}`);
     const seenAt = ended.seenAt ?? (cached && hasEnded(cached) ? -Infinity : now);
     const [outcome, exit] = [outcomeOf(cause), this.#exits.of(serverUidOf(names.matchUids[0] ?? ""))];
-    return { ...endedMessage(ended), outcome, ...decideStop({ outcome, stop, exit, elapsedMs: now - seenAt }) };
+    // A copy of a message costs more than the rest of its check.
+    return Object.assign(
+      endedMessage(ended),
+      { outcome },
+      decideStop({ outcome, stop, exit, elapsedMs: now - seenAt }),
+    );
   }
 
   /** Adds what its server's record says to an end whose outcome is unknown, or whose exit may have been missed. */
