@@ -121,7 +121,7 @@ function changed(server: GameServer, pick: <T>(...options: T[]) => T): GameServe
         ...annotated(RUN_ANNOTATION, `${Number(metadata.annotations?.[RUN_ANNOTATION] ?? 1) + 1}`),
         status: { state: "Starting" },
       },
-      { ...server, metadata: { ...metadata, deletionTimestamp: metadata.creationTimestamp } },
+      { ...server, metadata: { ...metadata, deletionTimestamp: timeText(0) } },
       { ...server, metadata: { ...metadata, ownerReferences: [] } },
       undefined,
     ),
@@ -135,7 +135,7 @@ async function play(seed: number): Promise<readonly unknown[]> {
   const clock = new FakeClock();
   const { template } = buildSet("set", 0).spec;
   const spec = {
-    template: { spec: { ...template.spec, ...pick({}, { reuse: {} }) } },
+    template: { spec: { ...template.spec, ...pick({}, { reuse: { maxMatches: 99 } }) } },
     ...pick({}, { allocationOverflow: { labels: { surplus: "true" } } }),
   };
   const api = new Api(buildSet("set", 10, undefined, { spec }), clock);
