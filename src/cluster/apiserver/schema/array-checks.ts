@@ -1,9 +1,9 @@
 /** Items of an array: each item's own schema, counts, `uniqueItems`, and `x-kubernetes-list-type`. */
-import { duplicate, index, invalid, tooMany } from "#api/meta/field.ts";
+import { duplicate, index, invalid } from "#api/meta/field.ts";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
 import { setMember } from "./members.ts";
 import type { SchemaNode } from "./node.ts";
-import { tooDeep } from "./object-checks.ts";
+import { countChecks, tooDeep } from "./object-checks.ts";
 import { identityOf } from "./values.ts";
 import type { Validate } from "./violations.ts";
 
@@ -49,24 +49,6 @@ function itemsCheck(node: SchemaNode): readonly Validate[] {
       }
       violations.old = old;
       violations.depth++;
-    },
-  ];
-}
-
-/** Checks the size of a list or an object. */
-export function countChecks<T>(
-  min: unknown,
-  max: unknown,
-  noun: string,
-  countOf: (value: T) => number,
-): readonly Validate[] {
-  if (typeof min !== "number" && typeof max !== "number") return [];
-  return [
-    (value, violations) => {
-      const count = countOf(value as T);
-      if (typeof min === "number" && count < min)
-        violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} ${noun}`));
-      if (typeof max === "number" && count > max) violations.add((path) => tooMany(path, count, max));
     },
   ];
 }

@@ -1,7 +1,6 @@
 /** Members of an object: counts, unknown members, each member's own schema, `required`, and the type of embedded resources. */
-import { child, type FieldError, invalid, required } from "#api/meta/field.ts";
+import { child, type FieldError, invalid, required, tooMany } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, memberOf } from "#api/meta/json.ts";
-import { countChecks } from "./array-checks.ts";
 import type { SchemaNode } from "./node.ts";
 import type { Validate, Violations } from "./violations.ts";
 
@@ -86,6 +85,24 @@ function typeMetaCheck(node: SchemaNode): readonly Validate[] {
         } else if (member === "")
           violations.add((path) => invalid(child(path, name), member, "must not be empty"), true);
       }
+    },
+  ];
+}
+
+/** Checks the size of a list or an object. */
+export function countChecks<T>(
+  min: unknown,
+  max: unknown,
+  noun: string,
+  countOf: (value: T) => number,
+): readonly Validate[] {
+  if (typeof min !== "number" && typeof max !== "number") return [];
+  return [
+    (value, violations) => {
+      const count = countOf(value as T);
+      if (typeof min === "number" && count < min)
+        violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} ${noun}`));
+      if (typeof max === "number" && count > max) violations.add((path) => tooMany(path, count, max));
     },
   ];
 }
