@@ -3,7 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
 import { fullServerIn } from "#rules/allocation/full-annotations.ts";
-import { type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
+import type { Finding, FleetFacts } from "./decide-fleet-cause.ts";
 import type { Requests } from "./decide-requests.ts";
 
 const NEARLY_FULL_BYTES = 0.9 * ANNOTATIONS_MAX_BYTES;

@@ -2,7 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ExpiringCredential } from "#api/allocation/coordination.ts";
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
-import { type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
+import type { Finding, FleetFacts } from "./decide-fleet-cause.ts";
 import type { Requests } from "./decide-requests.ts";
 
 const HOUR_MS = 3_600_000;

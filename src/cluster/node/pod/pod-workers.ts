@@ -1,7 +1,7 @@
 /** Runs one worker per pod on this node, in sync with the API. */
 import { DEFAULT_GRACE_SECONDS, type Pod } from "#api/core/pod.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { type Clock } from "#runtime/clock.ts";
+import type { Clock } from "#runtime/clock.ts";
 import type { HostProcess } from "../process/process-host.ts";
 import type { PodStore } from "../state/state-folder.ts";
 import { killTimeOf } from "./decide-restart.ts";
