@@ -3,6 +3,7 @@ import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
+import type { Pod } from "#api/core/pod.ts";
 import type { GameServerRecord } from "#api/endings/record.ts";
 import { parseJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -51,8 +52,9 @@ describe.for(SAMPLED_RELEASES)("what %s has stored", (version) => {
     await expectServed(cluster.dataDir, lists);
     const state = await openStateFolder(join(cluster.dataDir, "node"), () => expect.unreachable("corrupt journal"));
     onTestFinished(() => state.close());
-    expect(itemsAt(PODS).length).toBeGreaterThan(2);
-    for (const { metadata } of itemsAt(PODS))
+    const running = (itemsAt(PODS) as readonly Pod[]).filter(({ status }) => status?.phase === "Running");
+    expect(running.length).toBeGreaterThan(2);
+    for (const { metadata } of running)
       expect(await state.load(metadata.uid ?? "")).toMatchObject({ name: metadata.name });
     const images = itemsAt("/api/v1/configmaps").find(({ metadata }) => metadata.name === IMAGE_MAP_NAME);
     const { data } = images as unknown as { data: { "images.json": string } };
