@@ -2,8 +2,8 @@
 import type { Container, Pod } from "#api/core/pod.ts";
 import type { Launch, ReportRun } from "#api/core/supervision.ts";
 import type { PortCondition } from "#runtime/wait-for-port.ts";
-import type { ExecResult, RunContact } from "./process/process-host.ts";
-import type { Spawned, Stdio } from "./process/spawn.ts";
+import type { RunContact } from "./process/process-host.ts";
+import type { ExecResult, Spawned, Stdio } from "./process/spawn.ts";
 
 export interface ContainerEnd {
   readonly exitCode: number;

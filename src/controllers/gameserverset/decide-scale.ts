@@ -15,7 +15,6 @@ import {
   removedFirst,
   type Surroundings,
 } from "./decide-replacements.ts";
-import type { Steady } from "./roster.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
@@ -30,7 +29,7 @@ export interface ScaleSnapshot extends Surroundings, Pick<PlayerWaitSnapshot, "w
   /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
   /** The servers that `servers` leaves out. */
-  readonly steady?: Pick<Steady, "count" | "ready">;
+  readonly steady?: { readonly count: number; readonly ready: () => readonly GameServer[] };
   readonly nodes: ReadonlyMap<string, NodeServerCounts>;
   readonly limits: ScaleLimits;
   /** Milliseconds since the epoch. */

@@ -335,7 +335,7 @@ describe("after a restart", () => {
   });
 
   test("after the journal is lost, only later holds expire", async () => {
-    const { sdk, api, clock, stored, hold, seats } = await openLobby();
+    const { sdk, clock, stored, hold, seats } = await openLobby();
     hold(["a"]);
     sdk.kill();
     sdk.disk = undefined;

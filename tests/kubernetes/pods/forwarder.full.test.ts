@@ -11,8 +11,8 @@ import { agonesGameFleet, loadAgonesGame } from "../pod-cluster/agones-game.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, type Match, send, untilReady } from "../pod-cluster/games.ts";
-import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 import { buildLastRelease, LAST_RELEASE as from } from "../pod-cluster/last-release.ts";
+import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 
 const cluster = await PodCluster.connect();
 const { client, sandbox } = cluster;

@@ -8,8 +8,8 @@ import { agonesGameFleet, loadAgonesGame } from "../pod-cluster/agones-game.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, send, serversOf, untilReady } from "../pod-cluster/games.ts";
-import { daemonPod, fleetWith, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 import { buildLastRelease, LAST_RELEASE as from } from "../pod-cluster/last-release.ts";
+import { daemonPod, fleetWith, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 
 const streamingFleet = (name: string, mode: string, replicas = 1) =>
   agonesGameFleet(name, replicas, {

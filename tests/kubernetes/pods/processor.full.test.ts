@@ -7,8 +7,8 @@ import { eventually } from "#tests/process-harness/eventually.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { type Allocate, apiAllocator, fleet, mtlsAllocator, untilReady } from "../pod-cluster/games.ts";
-import { Matchmaker } from "../pod-cluster/matchmaker.ts";
 import { buildLastRelease, LAST_RELEASE } from "../pod-cluster/last-release.ts";
+import { Matchmaker } from "../pod-cluster/matchmaker.ts";
 
 const cluster = await PodCluster.connect();
 /** No server becomes Ready during a controller's election, so these must last for all the measured requests. */

@@ -9,8 +9,8 @@ import { type AllocateRequest, type Allocation, AllocatorClient } from "../../..
 import { PodCluster, RELEASE, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, fleet, type Match, send, untilReady } from "../pod-cluster/games.ts";
-import { Link } from "../pod-cluster/link.ts";
 import { buildLastRelease, LAST_RELEASE } from "../pod-cluster/last-release.ts";
+import { Link } from "../pod-cluster/link.ts";
 import { startCluster } from "../pod-cluster/start.ts";
 
 type Region = "eu" | "us";

@@ -20,8 +20,8 @@ import {
   startMatch,
   untilReady,
 } from "../pod-cluster/games.ts";
-import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 import { buildLastRelease, LAST_RELEASE as from } from "../pod-cluster/last-release.ts";
+import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 
 const HEALTH = { initialDelaySeconds: 20, periodSeconds: 5, failureThreshold: 3 };
 const HEALTH_TIMEOUT_MS = (HEALTH.initialDelaySeconds + HEALTH.periodSeconds * (HEALTH.failureThreshold + 1)) * 1000;

@@ -37,7 +37,9 @@ export async function saveExecContext(
 
 export function containerExec(host: ProcessHost, runFile: string): Pick<LiveContainer, "exec" | "startCommand"> {
   const requestFor = async (words: readonly string[], expand: boolean, owner: string): Promise<ExecRequest> => {
-    const context: ExecContext = await readFile(contextFileOf(runFile), "utf8").then(JSON.parse).catch(explain);
+    const context: ExecContext = await readFile(contextFileOf(runFile), "utf8")
+      .then((text) => JSON.parse(text))
+      .catch(explain);
     const { environment, workingDirectory } = context;
     const [program = "", ...args] = expand ? words.map((word) => expandVariables(word, environment)) : words;
     const command = [await findExecutable(program, workingDirectory, environment.PATH ?? ""), ...args];

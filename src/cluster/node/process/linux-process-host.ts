@@ -29,7 +29,6 @@ import { untilOutputIsLogged } from "./output-reader.ts";
 import {
   commandsFileOf,
   type ExecRequest,
-  type ExecResult,
   type HostCapabilities,
   type HostProcess,
   isHooksFile,
@@ -41,7 +40,7 @@ import {
 } from "./process-host.ts";
 import { ProcessStarter } from "./process-starter.ts";
 import { hasLog, readEnd } from "./run-files.ts";
-import { type Invocation, runToExit, type Spawned, type Stdio, spawnDetached } from "./spawn.ts";
+import { type ExecResult, type Invocation, runToExit, type Spawned, type Stdio, spawnDetached } from "./spawn.ts";
 import { canSwitchUsers, commandAs } from "./switch-user.ts";
 
 /** Variable names that a shell passes to its child unchanged. */

@@ -7,7 +7,7 @@
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
-import type { Spawned, Stdio } from "./spawn.ts";
+import type { ExecResult, Spawned, Stdio } from "./spawn.ts";
 
 export interface ProcessUser {
   readonly uid: number;
@@ -30,12 +30,6 @@ export interface ExecRequest {
 export interface SpawnRequest extends ExecRequest {
   /** Keeps standard input open for as long as the run lasts. By default it is at end of file. */
   readonly stdin?: boolean;
-}
-
-export interface ExecResult {
-  readonly exitCode: number;
-  /** The tail of standard output and standard error. */
-  readonly output: string;
 }
 
 export interface ProcessEnd {

@@ -7,7 +7,6 @@ import { lazy } from "#api/meta/lazy.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { inheritableDescriptors } from "#runtime/proc-files.ts";
 import { exitCodeOf, killTree } from "#runtime/processes.ts";
-import type { ExecResult } from "./process-host.ts";
 
 export interface Invocation {
   /** An absolute path, then arguments. */
@@ -23,6 +22,12 @@ export interface Spawned {
   readonly pid: number;
   /** The exit code, or 128 + n for signal n. Never rejects, and does not keep the event loop alive. */
   readonly exited: Promise<number>;
+}
+
+export interface ExecResult {
+  readonly exitCode: number;
+  /** The tail of standard output and standard error. */
+  readonly output: string;
 }
 
 export type Stdio = readonly (IOType | number)[];
