@@ -29,6 +29,14 @@ export function compile(source: string, folder: string): string {
   return program;
 }
 
+/** Sends Ctrl-C to a process group if the benchmark exits before `ended` settles. */
+export function interruptOnExit(pid: number, ended: Promise<unknown>): void {
+  const interrupt = (): boolean => process.kill(-pid, "SIGINT");
+  const forget = (): unknown => process.off("exit", interrupt);
+  process.once("exit", interrupt);
+  ended.then(forget, forget);
+}
+
 /** A program that runs a cluster in the foreground, and the time until it reported that the cluster is running. */
 export class RunningCluster implements AsyncDisposable {
   readonly dataDir: string;
@@ -52,6 +60,7 @@ export class RunningCluster implements AsyncDisposable {
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     });
+    if (child.pid) interruptOnExit(child.pid, once(child, "exit"));
     let output = "";
     await new Promise<void>((resolve, reject) => {
       for (const stream of [child.stdout, child.stderr])

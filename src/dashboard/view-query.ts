@@ -10,7 +10,17 @@ import type { ClusterCache } from "./cluster-cache.ts";
 import type { Ref } from "./protocol.ts";
 import type { Source } from "./source.ts";
 
-const VIEWS = ["overview", "fleets", "fleet", "matches", "match", "servers", "ended", "server", "allocate"] as const;
+export const VIEWS = [
+  "overview",
+  "fleets",
+  "fleet",
+  "matches",
+  "match",
+  "servers",
+  "ended",
+  "server",
+  "allocate",
+] as const;
 /** Enough for any world's name or match ID. */
 const MAX_SEARCH_LENGTH = 1024;
 
