@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import type { KubeObject } from "#api/meta/object.ts";
 import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { autoscalerManifest, fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 
@@ -45,6 +46,38 @@ test("describe shows a fleet's conditions, autoscaler and own events, and keeps 
     out: "",
     err: "No fleets found in namespace default.",
   });
+});
+
+test("describe shows the same related objects for many fleets or sets as for each alone", async () => {
+  const { client, run, server } = await openCommandLine();
+  const names = ["a", "b", "c", "d", "e", "f"];
+  const ownedBy = ({ apiVersion = "", kind = "", metadata: { name = "", uid = "" } }: KubeObject, own: string) => ({
+    ...{ name: own, namespace: "default" },
+    labels: { "agones.dev/fleet": name, "agones.dev/gameserverset": name },
+    ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+  });
+  for (const [count, name] of names.entries()) {
+    const manifest = fleetManifest(name, 1);
+    const fleet = await client.create(FLEETS, { ...manifest, metadata: { name, namespace: "default" } });
+    await client.create(FLEETAUTOSCALERS, autoscalerManifest(`buffer-${name}`, name));
+    const set = await client.create(GAMESERVERSETS, {
+      ...{ ...manifest, kind: "GameServerSet" },
+      metadata: ownedBy(fleet, name),
+    });
+    for (let at = 0; at < count; at++)
+      await client.create(GAMESERVERS, { ...gameServer(name), metadata: ownedBy(set, `${name}-${at}`) });
+    await server.make(`${NAMESPACE}/events`, {
+      metadata: { name },
+      involvedObject: { kind: set.kind ?? "", namespace: "default", name, uid: set.metadata.uid ?? "" },
+      message: `about set ${name}`,
+    });
+  }
+  const withoutAges = async (words: string) => (await run(`describe ${words}`)).out.replace(/\b\d+s\b/g, "AGE");
+  for (const kind of ["fleets", "gameserversets"]) {
+    const each = await Promise.all(names.map((name) => withoutAges(`${kind} ${name}`)));
+    expect(each[5]).toMatch(/Game servers:\n.*\n.* 5\n[\s\S]*about set f/);
+    expect(await withoutAges(kind)).toBe(each.join("\n\n"));
+  }
 });
 
 test("describe does not print a Secret's values", async () => {

@@ -1,10 +1,11 @@
 import type { Command } from "commander";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { controllerOf } from "#api/meta/object.ts";
+import { controllerOf, type KubeList } from "#api/meta/object.ts";
 import type { Client, Reader } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
-import { autoscalersOf } from "#operations/autoscalers.ts";
+import { scales } from "#operations/autoscalers.ts";
 import { StadionError } from "#operations/errors.ts";
 import { isResource, type ObjectAddress, Resources } from "#operations/resources.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
@@ -55,8 +56,11 @@ async function scale(session: Session, words: readonly string[], options: ScaleO
       `expected a kind and a name, such as "fleet ${words[0]}"; found only ${JSON.stringify(words[0])}`,
     );
   await using connection = session.connect();
-  const { transport } = connection;
+  const { client, transport } = connection;
+  const { namespace } = options;
   const resources = new Resources(transport);
+  let listed: Promise<KubeList<FleetAutoscaler>> | undefined;
+  const autoscalers = () => (listed ??= client.list(FLEETAUTOSCALERS, { namespace }));
   await oneByOne(session.terminal, named, {
     name: ({ kind, name }) => `${kind}/${name}`,
     act: async ({ kind, name }) => {
@@ -67,7 +71,7 @@ async function scale(session: Session, words: readonly string[], options: ScaleO
             "Usage",
             `--max-replicas and --buffer-size are for a FleetAutoscaler, not a ${resource.kind}`,
           );
-        await resizeBuffer(connection.client, name, options);
+        await resizeBuffer(client, name, options);
         return session.terminal.out(`${resource.plural}/${name} configured`);
       }
       // The GameServer CRD has a scale subresource, but it has no effect.
@@ -75,15 +79,13 @@ async function scale(session: Session, words: readonly string[], options: ScaleO
         throw new StadionError("Usage", `a ${resource.kind} cannot be scaled; scale a fleet or a gameserverset`);
       await transport.exchange({
         method: "PATCH",
-        path: pathOf(resource, options.namespace, name, "scale"),
+        path: pathOf(resource, namespace, name, "scale"),
         body: { spec: { replicas } },
         contentType: "application/merge-patch+json",
       });
       session.terminal.out(`${resource.plural}/${name} scaled to ${replicas}`);
       // The scaling has succeeded, even if the user may not read what controls the object.
-      const warning = await overrideWarning(connection.client, { resource, namespace: options.namespace, name }).catch(
-        () => undefined,
-      );
+      const warning = await overrideWarning(client, { resource, namespace, name }, autoscalers).catch(() => undefined);
       if (warning) session.terminal.err(`Warning: ${warning}`);
     },
   });
@@ -110,6 +112,7 @@ async function resizeBuffer(client: Client, name: string, options: ScaleOptions)
 async function overrideWarning(
   client: Reader,
   { resource, namespace, name }: ObjectAddress,
+  listAutoscalers: () => Promise<KubeList<FleetAutoscaler>>,
 ): Promise<string | undefined> {
   if (isResource(resource, GAMESERVERSETS)) {
     const owner = controllerOf(await client.get(GAMESERVERSETS, namespace, name));
@@ -117,7 +120,7 @@ async function overrideWarning(
     return `fleet ${owner.name} manages ${name} and will override this number. Scale the fleet instead.`;
   }
   if (!isResource(resource, FLEETS)) return undefined;
-  const [autoscalers = []] = (await autoscalersOf(client, [{ metadata: { namespace, name } }])).values();
+  const autoscalers = (await listAutoscalers()).items.filter((each) => scales(each, { metadata: { namespace, name } }));
   const autoscaler = actingAutoscaler(autoscalers, systemClock.now());
   return (
     autoscaler &&
