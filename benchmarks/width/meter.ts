@@ -17,8 +17,10 @@ export const least = (a: Cost, b: Cost): Cost =>
 export async function measure(stage: Stage, row: Row): Promise<Cost> {
   // Its watches would add to the control plane's time.
   if (!/^(page|chromium) /.test(row.name)) await stage.dashboard.stop();
-  await row.before?.(stage);
-  await settle(stage.pids);
+  if (row.before) {
+    await row.before(stage);
+    await settle(stage.pids);
+  }
   const watches = new Map(stage.pids.map((pid) => [pid, watchUsage(pid)]));
   const started = performance.now();
   const caller = await row.run(stage);

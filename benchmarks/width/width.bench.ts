@@ -19,6 +19,7 @@ import { type Cost, least, measure } from "./meter.ts";
 import { figuresOf, overTarget, type Result, tableOf } from "./results.ts";
 import type { Group, Row } from "./row.ts";
 import { Stage } from "./stage.ts";
+import { settle } from "./usage.ts";
 
 export const benchmark: Benchmark = async (report, options) => {
   if (process.platform !== "linux") throw new BenchmarkSkipped("needs Linux");
@@ -65,6 +66,7 @@ const play = (group: Group, size: number, profiles?: string): Promise<ReadonlyMa
   inFolder(async (folder) => {
     await using stage = await Stage.open(folder, size, profiles);
     await group.setUp(stage);
+    await settle(stage.pids);
     const costs = new Map<Row, Cost | string>();
     for (const row of group.rows) costs.set(row, await measure(stage, row).catch(messageOf));
     return costs;
