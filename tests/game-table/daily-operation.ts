@@ -98,6 +98,7 @@ export function operateGames(cluster: OperatedCluster): void {
         cleanup,
       );
       const screen = start("console", "--match-id", fleet);
+      for (const stream of [screen.stdio.stdin, screen.stdio.stdout]) Object.assign(stream, { isTTY: true });
       cleanup.defer(screen.ctrlC);
       const shows = (pattern: RegExp) =>
         eventually(() => expect(screen.shown(), screen.err.join("\n")).toMatch(pattern));
@@ -144,7 +145,7 @@ export function operateGames(cluster: OperatedCluster): void {
       const game = isPlain
         ? { script: run, container: { lifecycle: { preStop: { exec: { command: ["./rcon", "shutdown"] } } } } }
         : {
-            script: `trap './rcon shutdown; wait $!; exit' TERM\n${run} &\nwait $!`,
+            script: `trap './rcon shutdown; wait $!; exit' TERM\nexec 3<&0\n${run} <&3 &\nwait $!`,
             launch: { stopTarget: "Command" as const },
           };
       const { folder, fleet, name } = await startGame(game, isPlain ? "bound to 127" : undefined, "UDP", cleanup);

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { isNotFound } from "#api/meta/status.ts";
 import type { Transport } from "#kube/transport/transport.ts";
+import { EXIT_CODES, ProgramEnded, StadionError } from "#operations/errors.ts";
 import { openLog } from "#operations/logs.ts";
 import { Outage } from "#operations/outage.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -40,6 +41,9 @@ The game needs "stdin: true" on its container, which "run --console" sets. Examp
     });
 }
 
+/** A script must not take a console that ended early for one that wrote all its lines. */
+const unsent = (why: string): string => `${why} before the end of the input, so later lines were not written`;
+
 async function runConsole(session: Session, name: string | undefined, options: ConsoleOptions): Promise<void> {
   await using connection = session.connect();
   const { transport } = connection;
@@ -53,6 +57,7 @@ async function runConsole(session: Session, name: string | undefined, options: C
   const reportEnd = async (): Promise<void> => {
     do await game.ended(signal);
     while (input.isWriting);
+    if (!screen.isInteractive) throw new StadionError("Refused", unsent(game.ending));
     screen.note(`Disconnected: ${game.ending}.`);
   };
   try {
@@ -62,6 +67,11 @@ async function runConsole(session: Session, name: string | undefined, options: C
       reportEnd(),
     ]);
   } catch (error) {
+    // Other commands succeed when their output closes.
+    if (session.signal.aborted && !session.interrupted.aborted) {
+      screen.note(`error: ${unsent("the output was closed")}`);
+      throw new ProgramEnded(EXIT_CODES.Refused);
+    }
     if (!stop.signal.aborted) throw error;
   } finally {
     stop.abort();

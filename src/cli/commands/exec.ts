@@ -68,6 +68,8 @@ async function exec(
   try {
     const code = await remote.exitCode();
     await Promise.all([outputs.stdout(), outputs.stderr()]);
+    if (options.matchId && (await game.wasReused(signal)))
+      throw new StadionError("Refused", `${game.ending}, so the command may have run beside the next game`);
     if (code !== 0) throw new ProgramEnded(code);
   } catch (error) {
     if (!(error instanceof TransportError)) throw error;

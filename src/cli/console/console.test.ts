@@ -9,6 +9,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { namesOf } from "#rules/match/decide-match.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
 
 const status = (value: object): Buffer => Buffer.from(`\x03${JSON.stringify(value)}`);
@@ -27,6 +28,10 @@ async function setUp() {
   const front = createServer((request, response) => {
     const { url: path = "", method, headers } = request;
     if (path.includes("/log?")) return void response.write("old \x1b[2Jline\n");
+    if (path.endsWith("/getmatch"))
+      return void response
+        .writeHead(200, { "content-type": "application/json" })
+        .end(JSON.stringify({ state: "Running", gameServerName: "a", matchUid, counters: {} }));
     request.pipe(
       forward({ socketPath: join(realDir, "api.sock"), path, method, headers }, (answer) =>
         answer.pipe(response.writeHead(answer.statusCode ?? 500, answer.headers)),
@@ -65,6 +70,7 @@ async function setUp() {
     await client.create(PODS, { apiVersion: "v1", kind: "Pod", metadata, spec: { containers } });
   }
   await addServer("a");
+  const [matchUid] = namesOf(await client.get(GAMESERVERS, "default", "a")).matchUids;
   return { client, node, patch, addServer, start, run: (...words: string[]) => start(...words).ended };
 }
 
@@ -180,6 +186,15 @@ describe("with a cluster", { tags: "linux" }, () => {
     expect(node.calls).toMatchObject([{ input: "save\n" }]);
   });
 
+  test("a piped console fails if its match ends before its input", { tags: "slow" }, async () => {
+    const { start, node, patch } = await setUp();
+    const { stdio, ended } = start("console", "a");
+    stdio.stdin.write("wall bye\n");
+    await vi.waitFor(() => expect(node.calls).toMatchObject([{ input: "wall bye\n" }]), 10_000);
+    await patch("a", { status: { state: "Ready" } });
+    expect(await ended).toMatchObject({ code: 1, err: expect.stringContaining("not written") });
+  });
+
   test.each([
     ["Ctrl-C", "half\x03"],
     ["Ctrl-D", "\x04"],
@@ -222,6 +237,19 @@ describe("with a cluster", { tags: "linux" }, () => {
     ]);
     node.atEndOfInput = (socket) => socket.terminate();
     expect(await exec().ended).toMatchObject({ code: 6, err: expect.stringContaining("may go on") });
+  });
+
+  test.for([
+    ["Allocated", 0],
+    ["Shutdown", 0],
+    ["Ready", 1],
+  ] as const)("exec --match-id that ends on a server that is %s exits with %d", async ([state, code]) => {
+    const { start, node, patch } = await setUp();
+    node.atEndOfInput = (socket) =>
+      void patch("a", { status: { state } }).then(() => socket.send(status({ status: "Success" })));
+    const { stdio, ended } = start("exec", "-i", "--match-id", "m", "--", "cat", "world");
+    stdio.stdin.end();
+    expect([(await ended).code, node.calls.length]).toEqual([code, 1]);
   });
 
   test("get gs -o wide appends the players, match and build", async () => {

@@ -62,6 +62,6 @@ export async function writeLine(game: RunningGame, line: string, signal: AbortSi
   void remote.write(Buffer.from(`${line}\n`));
   remote.endInput();
   await remote.exitCode().catch((cause: unknown) => {
-    throw new StadionError("AnswerLost", `the line may or may not reach the game: ${messageOf(cause)}`);
+    throw new StadionError("AnswerLost", `the write was not confirmed, and is not repeated: ${messageOf(cause)}`);
   });
 }

@@ -117,13 +117,17 @@ export class RunningGame {
 
   /** Reads the server again. */
   async isOver(signal: AbortSignal): Promise<boolean> {
-    const server = this.#server;
-    const now = await unlessNotFound(readerUntil(this.#transport, signal).get(GAMESERVERS, this.namespace, this.name));
-    if (!now || now.metadata.uid !== server.metadata.uid || runOf(now) !== runOf(server) || whyNoGame(now)) return true;
-    if (isInMatch(server) && !goesOn({ names: namesOf(server), server }, now)) return true;
+    const now = await this.#read(signal);
+    if (!now || whyNoGame(now) || this.#hasLeft(now)) return true;
     // Checks can overlap, and one that began before the allocation must not undo it.
     if (isInMatch(now)) this.#server = now;
     return false;
+  }
+
+  /** Whether the server has gone on without this game or its match, so that a command may have seen the next one. */
+  async wasReused(signal: AbortSignal): Promise<boolean> {
+    const now = await this.#read(signal);
+    return now !== undefined && !isBeingDeleted(now) && !isTerminal(now) && this.#hasLeft(now);
   }
 
   /** Resolves once `isOver` is true. It waits out an outage. */
@@ -134,5 +138,15 @@ export class RunningGame {
     };
     do await systemClock.sleep(CHECK_MS, signal);
     while (!(await this.isOver(signal).catch(unlessOutage)));
+  }
+
+  #read(signal: AbortSignal): Promise<GameServer | undefined> {
+    return unlessNotFound(readerUntil(this.#transport, signal).get(GAMESERVERS, this.namespace, this.name));
+  }
+
+  #hasLeft(now: GameServer): boolean {
+    const server = this.#server;
+    if (now.metadata.uid !== server.metadata.uid || runOf(now) !== runOf(server)) return true;
+    return isInMatch(server) && !goesOn({ names: namesOf(server), server }, now);
   }
 }
