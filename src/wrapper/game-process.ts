@@ -83,7 +83,7 @@ export class GameProcess {
     log: Log,
   ): Promise<GameProcess> {
     // A game with a console quits, or spins, at the end of its input.
-    const hasInput = copiesInput(options) || isNullDevice(0);
+    const hasInput = Boolean(options.stopCommand) || isNullDevice(0);
     const hasOutput = Boolean(options.readyOnLog);
     const pipes = openPipes(Number(hasInput) + 2 * Number(hasOutput));
     const input = hasInput ? pipes.shift() : undefined;
@@ -118,8 +118,7 @@ export class GameProcess {
     log: Log,
   ) {
     const { stdin, stdout, stderr } = streams;
-    this.#write =
-      stdin && copiesInput(options) ? copyInput(stdin, child, !options.stopCommand) : (text) => stdin?.write(text);
+    this.#write = options.stopCommand && stdin ? copyInput(stdin, child) : (text) => stdin?.write(text);
     this.#game = new ChildGame(child, {
       marker: ["STADION_WRAP_ID", id],
       port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),
@@ -310,9 +309,6 @@ function nameProcess(): void {
     // Only the node agent of 0.11.0 needs the name, and it cannot run without /proc.
   }
 }
-
-/** A container's input is a pipe. The wrapper needs its own to answer a script's prompt. */
-const copiesInput = ({ stopCommand }: WrapperOptions): boolean => Boolean(stopCommand) || fstatSync(0).isFIFO();
 
 function isNullDevice(descriptor: number): boolean {
   return !isatty(descriptor) && fstatSync(descriptor).isCharacterDevice();

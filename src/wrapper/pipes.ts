@@ -37,14 +37,11 @@ export function openPipes(count: number): Pipe[] {
   }
 }
 
-/**
- * Copies the standard input to the game while it runs, in whole lines. Returns a function that writes further text between them.
- * With `end`, the game sees the end of the input.
- */
-export function copyInput(to: Writable, game: ChildProcess, end = false): (text: string) => void {
+/** Copies the standard input to the game while it runs, in whole lines. Returns a function that writes further text between them. */
+export function copyInput(to: Writable, game: ChildProcess): (text: string) => void {
   let isMidLine = false;
   const lines = process.stdin.on("error", () => {}).pipe(wholeLines());
-  lines.pipe(to, { end });
+  lines.pipe(to, { end: false });
   lines.on("data", (chunk: Buffer) => {
     isMidLine = chunk.at(-1) !== NEWLINE;
   });
