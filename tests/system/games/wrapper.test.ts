@@ -293,6 +293,12 @@ test("stop commands follow the wrapper's own input, each on its own line", async
   expect(lifecycle()).toEqual(["/ready", "/shutdown"]);
 });
 
+test("a piped input that the game has not read is left for the next program", async () => {
+  const script = String.raw`printf 'a\nb\n' | { "$@"; cat; }`;
+  const args = ["-c", script, "sh", process.execPath, WRAP, "--ready-on-log=up", ...shell("read -r map; echo up $map")];
+  expect((await new Program("sh", args, { env }).ended).out).toBe("up a\nb\n");
+});
+
 test("standard input stays open when the wrapper has none", async () => {
   const game = shell("timeout 0.2 cat; echo $?");
   const args = ["-c", 'exec "$@" </dev/null', "sh", process.execPath, WRAP, "--ready-on-log=up", ...game];
