@@ -26,6 +26,7 @@ export interface Applied {
 }
 
 type Action = (gameServer: GameServer) => ActionOutcome;
+type NamedActions = readonly [name: string, actions: readonly Action[]];
 
 /**
  * Merges labels and annotations, stamps the time, makes the server Allocated and runs its counter and list actions:
@@ -53,23 +54,26 @@ export function withActions(
   spec: GameServerAllocationSpec,
   maxListItems?: number,
 ): Applied {
-  const counted = run(taken, counterActions(spec));
-  const listed = run(counted.gameServer, listActions(spec, maxListItems));
+  const counted = run(taken, "counters", counterActions(spec));
+  const listed = run(counted.gameServer, "lists", listActions(spec, maxListItems));
   return {
     gameServer: withRequestedHolds(gameServer, listed.gameServer, spec),
     errors: { counters: counted.errors, lists: listed.errors },
   };
 }
 
-function counterActions({ counters }: GameServerAllocationSpec): Action[] {
-  return Object.entries(counters ?? {}).flatMap(([name, { action, amount, capacity }]) => [
-    ...(capacity != null ? [(server: GameServer) => updateCounterCapacity(server, name, capacity)] : []),
-    ...(action != null && amount != null ? [(server: GameServer) => updateCount(server, name, action, amount)] : []),
+function counterActions({ counters }: GameServerAllocationSpec): NamedActions[] {
+  return Object.entries(counters ?? {}).map(([name, { action, amount, capacity }]) => [
+    name,
+    [
+      ...(capacity != null ? [(server: GameServer) => updateCounterCapacity(server, name, capacity)] : []),
+      ...(action != null && amount != null ? [(server: GameServer) => updateCount(server, name, action, amount)] : []),
+    ],
   ]);
 }
 
-function listActions({ lists }: GameServerAllocationSpec, maxItems: number | undefined): Action[] {
-  return Object.entries(lists ?? {}).flatMap(([name, { addValues, deleteValues, capacity, holdSeconds }]) => {
+function listActions({ lists }: GameServerAllocationSpec, maxItems: number | undefined): NamedActions[] {
+  return Object.entries(lists ?? {}).map(([name, { addValues, deleteValues, capacity, holdSeconds }]) => {
     const additions = [
       ...(capacity != null ? [(server: GameServer) => updateListCapacity(server, name, capacity, maxItems)] : []),
       ...(addValues?.length ? [(server: GameServer) => appendListValues(server, name, addValues)] : []),
@@ -77,17 +81,29 @@ function listActions({ lists }: GameServerAllocationSpec, maxItems: number | und
     const deletions = deleteValues?.length
       ? [(server: GameServer) => deleteListValues(server, name, deleteValues)]
       : [];
-    return holdSeconds ? [...deletions, ...additions] : [...additions, ...deletions];
+    return [name, holdSeconds ? [...deletions, ...additions] : [...additions, ...deletions]];
   });
 }
 
-function run(start: GameServer, actions: readonly Action[]) {
+/** An action copies all counters or lists that it is given, so it gets only its own. */
+function run(start: GameServer, field: "counters" | "lists", named: readonly NamedActions[]) {
   const errors: string[] = [];
-  let gameServer = start;
-  for (const action of actions) {
-    const outcome = action(gameServer);
-    gameServer = outcome.gameServer;
-    if (outcome.error !== undefined) errors.push(outcome.error);
+  const changed: [string, unknown][] = [];
+  const stored = start.status?.[field] ?? {};
+  for (const [name, actions] of named) {
+    const alone: GameServer = {
+      ...start,
+      status: { [field]: Object.hasOwn(stored, name) ? { [name]: stored[name] } : {} },
+    };
+    let gameServer = alone;
+    for (const action of actions) {
+      const outcome = action(gameServer);
+      gameServer = outcome.gameServer;
+      if (outcome.error !== undefined) errors.push(outcome.error);
+    }
+    if (gameServer !== alone) changed.push([name, gameServer.status?.[field]?.[name]]);
   }
-  return { gameServer, errors };
+  if (changed.length === 0) return { gameServer: start, errors };
+  const status = { ...start.status, [field]: { ...stored, ...Object.fromEntries(changed) } };
+  return { gameServer: { ...start, status }, errors };
 }
