@@ -9,8 +9,7 @@ import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
 import { RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
 
-const ALL_FLAGS =
-  "--env A=1 --parameter MAP=harbor --reuse --protocol TCP --stop-target Game --ready-on-log up";
+const ALL_FLAGS = "--env A=1 --parameter MAP=harbor --reuse --protocol TCP --stop-target Game --ready-on-log up";
 
 async function setUp(keepsRecord = true) {
   const { run, client, dataDir } = await openCommandLine();
