@@ -32,7 +32,7 @@ test("the invariants hold with throttling, lag, skew, outages and leader changes
 });
 
 test("with reuse, the matches of a server stay apart, and a release and a drain finish", { tags: "slow" }, async () => {
-  const totals = await run("reuse", 3);
+  const totals = await run("reuse", 4);
   expect(totals.restarts).toBeGreaterThan(50);
   expect(totals["late calls"]).toBeGreaterThan(30);
   expect(totals["replays of ended matches"]).toBeGreaterThan(10);
