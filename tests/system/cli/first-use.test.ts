@@ -111,7 +111,7 @@ test.concurrent("a stop target on a wrapped fleet of run is accepted with a warn
   });
 });
 
-test.concurrent("a manifest with a fixed port is not called a broken build", async () => {
+test.concurrent("a manifest with a fixed port is not called a broken build", { tags: "full" }, async () => {
   const [cwd, port] = [gameFolder("pinned"), await freePort()];
   const init = `init pinned --replicas 2 --protocol TCP --ready-on-port ${port} -- ./MyServer --port ${port}`;
   await cluster.stadion(init, { cwd });
@@ -124,7 +124,9 @@ test.concurrent("a manifest with a fixed port is not called a broken build", asy
   await cluster.stadion("delete fleet pinned");
 });
 
-test.concurrent("why and status report a wrapped game that has exited below its launcher", async () => {
+test.concurrent("why and status report a wrapped game that has exited below its launcher", {
+  tags: "full",
+}, async () => {
   const cwd = gameFolder("orphan");
   const launcher = `const game = require("node:child_process").spawn("./MyServer", ["--port", process.env.PORT]);
 require("node:fs").writeFileSync("pid", String(game.pid));

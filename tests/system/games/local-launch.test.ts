@@ -75,7 +75,9 @@ test("an idle server and a match each outlive the node agent", async () => {
   expect((await follower.ended).out).toBe("map dunes\nstopped by SIGTERM\nmap harbor\n");
 });
 
-test("an idle server stays healthy through a restart of the cluster, and its game finds the SDK", async () => {
+test("an idle server stays healthy through a restart of the cluster, and its game finds the SDK", {
+  tags: "full",
+}, async () => {
   await applyLaunchFleet(cluster, "idle");
   await (await playWith(cluster, "idle")).ask("shutdown");
   const name = await idleServer(cluster, "idle");
@@ -131,20 +133,25 @@ test
     await prints(`logs ${name}`, /maps\/ctf2\.map/);
   });
 
-test("a launch that fails on its caller's value does not block the release", async () => {
-  const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
-  await applyLaunchFleet(cluster, "picky");
-  await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
-  const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
-  await applyLaunchFleet(cluster, "picky", { launch: { parameters } });
-  for (let tries = 0; tries < 4; tries++) await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
-  await eventually(async () => expect(await rollout()).toMatchObject({ phase: "Complete", stableRevision: 2 }));
-  expect((await rollout())?.matches?.failing).toBeUndefined();
-  await eventually(async () => expect((await cluster.tryStadion("status")).out).toContain("values of MAP, MODE"));
-  expect((await cluster.tryStadion("status")).out).not.toContain("rollout undo");
-  expect((await cluster.tryStadion("rollout undo picky")).err).toContain("launch parameter MODE");
-  await cluster.stadion("delete fleet picky");
-}, 150_000);
+test(
+  "a launch that fails on its caller's value does not block the release",
+  { tags: "full" },
+  async () => {
+    const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
+    await applyLaunchFleet(cluster, "picky");
+    await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
+    const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
+    await applyLaunchFleet(cluster, "picky", { launch: { parameters } });
+    for (let tries = 0; tries < 4; tries++) await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
+    await eventually(async () => expect(await rollout()).toMatchObject({ phase: "Complete", stableRevision: 2 }));
+    expect((await rollout())?.matches?.failing).toBeUndefined();
+    await eventually(async () => expect((await cluster.tryStadion("status")).out).toContain("values of MAP, MODE"));
+    expect((await cluster.tryStadion("status")).out).not.toContain("rollout undo");
+    expect((await cluster.tryStadion("rollout undo picky")).err).toContain("launch parameter MODE");
+    await cluster.stadion("delete fleet picky");
+  },
+  150_000,
+);
 
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",

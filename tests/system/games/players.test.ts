@@ -67,7 +67,10 @@ test.concurrent("a game that stops answering fails its match", { timeout: 180_00
   expect((await json("why --match-id silent")).summary).toContain("stopped answering");
 });
 
-test.concurrent("run and why show a query's error, although the game prints on", { timeout: 120_000 }, async () => {
+test.concurrent("run and why show a query's error, although the game prints on", {
+  tags: "full",
+  timeout: 120_000,
+}, async () => {
   const flags = ["--name=broken", "--timeout=15", "--ready-on-log=up", "--players-command=no-such-tool | cat"];
   const game = "echo up; while :; do seq 20; sleep 1; done";
   const error = /--players-command gave no number: .*no-such-tool.*not found/;

@@ -10,7 +10,7 @@ import { Cluster } from "#tests/process-harness/cluster.ts";
 const gameOf = (build: string) =>
   `require("http").createServer((_, response) => response.end("${build}")).listen(process.env.PORT, "127.0.0.1");`;
 
-test("each fleet's servers run its own folder, also after a restore", { timeout: 180_000 }, async () => {
+test("each fleet's servers run its own folder, also after a restore", { tags: "full", timeout: 180_000 }, async () => {
   const cluster = new Cluster();
   onTestFinished(async () => expect(await cluster.end()).toEqual([]));
   await cluster.start("--no-quick-start");

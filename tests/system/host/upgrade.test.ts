@@ -83,7 +83,7 @@ test("the agent stays for a gRPC match, and then only the servers that lost a st
   expect(JSON.parse(await cluster.stadion("get gameserverrecords -o json")).items).toEqual([]);
 }, 120_000);
 
-test("a pending upgrade can be repeated, undone and forced", async () => {
+test("a pending upgrade can be repeated, undone and forced", { tags: "full" }, async () => {
   const { cluster, first, restart, play, cpu, pending } = await open({ reopen: 1 });
   const match = await play("reopen");
   const agent = cluster.part("node-agent").pid;
@@ -100,7 +100,7 @@ test("a pending upgrade can be repeated, undone and forced", async () => {
     expect(metadata.annotations?.["stadion.dev/sdk-streams"]).toBe("Open");
   });
   expect(await pending()).toBeUndefined();
-}, 120_000);
+});
 
 test("a start is refused while a game of 0.4.0 runs, and the folder opens once that has stopped", async () => {
   const { cluster, names } = await open({ rest: 1 });
