@@ -1,6 +1,7 @@
 /**
  * The Node.js client and real allocators in distant regions, in virtual time.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";

@@ -1,6 +1,7 @@
 /**
  * `stadion status` names the cause of each usual incident, and its command helps.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, onTestFinished, test } from "vitest";
 import { type AllocationStatus, CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";

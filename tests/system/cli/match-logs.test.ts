@@ -1,6 +1,7 @@
 /**
  * `why --match-id` and `logs --match-id` on the local cluster.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * Game servers whose program does not run: the cause is reported, and the set backs off.
  * @module-tag slow
+ * @module-tag full
  */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";

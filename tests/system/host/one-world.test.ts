@@ -1,6 +1,7 @@
 /**
  * Follows docs/guides/one-world.md. Only its folders and its user are replaced. The timer's command runs without systemd.
  * @module-tag slow
+ * @module-tag full
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
