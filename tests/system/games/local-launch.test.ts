@@ -133,25 +133,23 @@ test
     await prints(`logs ${name}`, /maps\/ctf2\.map/);
   });
 
-test(
-  "a launch that fails on its caller's value does not block the release",
-  { tags: "full" },
-  async () => {
-    const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
-    await applyLaunchFleet(cluster, "picky");
-    await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
-    const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
-    await applyLaunchFleet(cluster, "picky", { launch: { parameters } });
-    for (let tries = 0; tries < 4; tries++) await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
-    await eventually(async () => expect(await rollout()).toMatchObject({ phase: "Complete", stableRevision: 2 }));
-    expect((await rollout())?.matches?.failing).toBeUndefined();
-    await eventually(async () => expect((await cluster.tryStadion("status")).out).toContain("values of MAP, MODE"));
-    expect((await cluster.tryStadion("status")).out).not.toContain("rollout undo");
-    expect((await cluster.tryStadion("rollout undo picky")).err).toContain("launch parameter MODE");
-    await cluster.stadion("delete fleet picky");
-  },
-  150_000,
-);
+test("a launch that fails on its caller's value does not block the release", {
+  tags: "full",
+  timeout: 150_000,
+}, async () => {
+  const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
+  await applyLaunchFleet(cluster, "picky");
+  await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
+  const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
+  await applyLaunchFleet(cluster, "picky", { launch: { parameters } });
+  for (let tries = 0; tries < 4; tries++) await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
+  await eventually(async () => expect(await rollout()).toMatchObject({ phase: "Complete", stableRevision: 2 }));
+  expect((await rollout())?.matches?.failing).toBeUndefined();
+  await eventually(async () => expect((await cluster.tryStadion("status")).out).toContain("values of MAP, MODE"));
+  expect((await cluster.tryStadion("status")).out).not.toContain("rollout undo");
+  expect((await cluster.tryStadion("rollout undo picky")).err).toContain("launch parameter MODE");
+  await cluster.stadion("delete fleet picky");
+});
 
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",
