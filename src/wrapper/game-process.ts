@@ -29,7 +29,7 @@ import {
 import { nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import type { WrapperOptions } from "./options.ts";
-import { copyInput, openPipes } from "./pipes.ts";
+import { addToInput, copyInput, openPipes } from "./pipes.ts";
 import { hasEndedItself, isLauncher } from "./script-exit.ts";
 import type { SdkReporter } from "./sdk-reporter.ts";
 
@@ -118,7 +118,8 @@ export class GameProcess {
     log: Log,
   ) {
     const { stdin, stdout, stderr } = streams;
-    this.#write = options.stopCommand && stdin ? copyInput(stdin, child) : (text) => stdin?.write(text);
+    if (!stdin) this.#write = addToInput;
+    else this.#write = options.stopCommand ? copyInput(stdin, child) : (text) => stdin.write(text);
     this.#game = new ChildGame(child, {
       marker: ["STADION_WRAP_ID", id],
       port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),

@@ -3,7 +3,7 @@
  * /dev/stdout or /dev/stdin, so a game started with `-logFile /dev/stdout` would fail or log nothing.
  */
 import { type ChildProcess, execFileSync } from "node:child_process";
-import { constants, mkdtempSync, openSync, rmSync } from "node:fs";
+import { closeSync, constants, fstatSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
@@ -34,6 +34,23 @@ export function openPipes(count: number): Pipe[] {
     return [];
   } finally {
     if (folder) rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Adds text to a piped standard input that the game has inherited, such as a container's. Linux lets a reader open the pipe's
+ * other end. The wrapper must not read that input, because the rest of it may be meant for the next program.
+ */
+export function addToInput(text: string): void {
+  let descriptor: number | undefined;
+  try {
+    if (!fstatSync(0).isFIFO()) return;
+    descriptor = openSync("/proc/self/fd/0", constants.O_WRONLY | constants.O_NONBLOCK);
+    writeSync(descriptor, text);
+  } catch {
+    // The pipe is full, or belongs to another user.
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
   }
 }
 
