@@ -4,13 +4,11 @@ import { connect } from "node:net";
 import { addAbortSignal, type Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import { PODS } from "#api/core/resources.ts";
+import { CHANNELS, PROTOCOL } from "#api/core/stream-protocol.ts";
 import { type Status, statusError } from "#api/meta/status.ts";
 import { pathOf } from "./resource.ts";
 import { type Transport, TransportError } from "./transport/transport.ts";
 
-const PROTOCOL = "v5.channel.k8s.io";
-/** The first byte of a message. After `close`, the second byte names the channel that has ended. */
-const CHANNELS = { stdin: 0, stdout: 1, stderr: 2, status: 3, close: 255 } as const;
 /** Load balancers close idle connections. */
 const PING_MS = 15_000;
 

@@ -1,13 +1,12 @@
-/** Kubernetes' protocol for exec and attach. The first byte of each WebSocket message is the number of its channel. */
+/** The server's side of Kubernetes' WebSocket protocol for exec and attach. */
 import type { ServerResponse } from "node:http";
 import { PassThrough, type Readable } from "node:stream";
 import type { ServerOptions, WebSocket } from "ws";
+import { CHANNELS, PROTOCOL } from "#api/core/stream-protocol.ts";
 import { badRequest } from "#api/meta/status.ts";
 import { takeSocket } from "#net/http/upgrades.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 
-const PROTOCOL = "v5.channel.k8s.io";
-const CHANNELS = { stdin: 0, stdout: 1, stderr: 2, status: 3, close: 255 };
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 /** How long a client may take to read the end of the output, as through a pager. */
 const CLOSE_TIMEOUT_MS = 3_600_000;
