@@ -7,7 +7,7 @@ metadata:
   name: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 value: 1000000
@@ -21,7 +21,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -41,7 +41,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -61,7 +61,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 ---
@@ -73,7 +73,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 ---
@@ -85,7 +85,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 ---
@@ -97,7 +97,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -114,11 +114,11 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 data:
-  image: "localhost/stadion-simple-game-server:0.11.0"
+  image: "localhost/stadion-simple-game-server:0.12.0"
 ---
 # Source: stadion/templates/restore-marker.yaml
 apiVersion: v1
@@ -138,7 +138,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -155,7 +155,7 @@ metadata:
   name: "agones-controller"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -185,7 +185,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -207,7 +207,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -226,7 +226,7 @@ metadata:
   name: "agones-controller-access"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -245,7 +245,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -265,7 +265,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -284,7 +284,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -299,7 +299,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -313,7 +313,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -327,7 +327,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -341,7 +341,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -355,7 +355,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -369,7 +369,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -389,7 +389,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -409,7 +409,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -429,7 +429,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -449,7 +449,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -469,7 +469,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -489,7 +489,7 @@ metadata:
   namespace: "kube-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -509,7 +509,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -529,7 +529,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -549,7 +549,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -569,7 +569,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: allocator
     heritage: Helm
     release: agones-manual
@@ -592,7 +592,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -614,7 +614,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -635,7 +635,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -656,7 +656,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -675,7 +675,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -698,7 +698,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -721,7 +721,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -777,7 +777,7 @@ spec:
               multicluster.agones.dev/role: allocator
       containers:
         - name: agones-allocator
-          image: "localhost/stadion-allocator:0.11.0"
+          image: "localhost/stadion-allocator:0.12.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -869,7 +869,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -926,7 +926,7 @@ spec:
               agones.dev/role: controller
       containers:
         - name: agones-controller
-          image: "localhost/stadion-controller:0.11.0"
+          image: "localhost/stadion-controller:0.12.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -985,7 +985,7 @@ spec:
             - name: PROMETHEUS_EXPORTER
               value: "true"
             - name: RUNNER_IMAGE
-              value: "localhost/stadion-runner:0.11.0"
+              value: "localhost/stadion-runner:0.12.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT
@@ -993,7 +993,7 @@ spec:
             - name: SIDECAR_CPU_REQUEST
               value: "30m"
             - name: SIDECAR_IMAGE
-              value: "localhost/stadion-sdk:0.11.0"
+              value: "localhost/stadion-sdk:0.12.0"
             - name: SIDECAR_MEMORY_LIMIT
               value: "0"
             - name: SIDECAR_MEMORY_REQUEST
@@ -1028,7 +1028,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -1083,7 +1083,7 @@ spec:
               agones.dev/role: extensions
       containers:
         - name: agones-extensions
-          image: "localhost/stadion-extensions:0.11.0"
+          image: "localhost/stadion-extensions:0.12.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1171,7 +1171,7 @@ metadata:
   labels:
     agones.dev/role: ping
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -1222,7 +1222,7 @@ spec:
               agones.dev/role: ping
       containers:
         - name: agones-ping
-          image: "localhost/stadion-ping:0.11.0"
+          image: "localhost/stadion-ping:0.12.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1270,11 +1270,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-8a5c5676"
+  name: "stadion-certificates-66a651b4"
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     component: certificates
     heritage: Helm
     release: agones-manual
@@ -1295,7 +1295,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: certificates
-          image: "localhost/stadion-hooks:0.11.0"
+          image: "localhost/stadion-hooks:0.12.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1324,7 +1324,7 @@ metadata:
   name: "v1.allocation.agones.dev"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1341,7 +1341,7 @@ metadata:
   name: "agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1423,7 +1423,7 @@ metadata:
   name: "zzz-agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1458,7 +1458,7 @@ metadata:
   name: "agones-managed-fields-webhook"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1497,7 +1497,7 @@ metadata:
   name: "agones-validation-webhook"
   labels:
     app: agones
-    chart: stadion-0.11.0
+    chart: stadion-0.12.0
     heritage: Helm
     release: agones-manual
 webhooks:

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.15)
-project(agones VERSION 0.11.0 DESCRIPTION "Stadion's game server SDK" LANGUAGES CXX)
+project(agones VERSION 0.12.0 DESCRIPTION "Stadion's game server SDK" LANGUAGES CXX)
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
