@@ -1,5 +1,6 @@
 /** Runs in the caller's process too, so it may use only what Node.js 20 has. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { runInThisThread } from "../runtime/file-jobs.ts";
 import { MountPointError, removeTree } from "../runtime/remove-tree.ts";
 
 const RETRIES = 5;
@@ -9,7 +10,8 @@ const RETRY_STEP_MS = 100;
 export async function removeDataFolder(dataDir: string): Promise<MountPointError | undefined> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await removeTree(dataDir);
+      // The caller's tools may rewrite this code, and its source then fails in a worker.
+      await removeTree(dataDir, runInThisThread);
       return undefined;
     } catch (error) {
       if (error instanceof MountPointError) return error;

@@ -54,6 +54,8 @@ const WORKER = `
     ),
   );`;
 
+export const runInThisThread = <I, R>(job: FileJob<I, R>, input: I): Promise<R> => job({ ...promises, join }, input);
+
 /** Starts a job in this thread, and again in a worker if it turns out to be large. So it must be safe to repeat. */
 export async function runFileJob<I, R>(job: FileJob<I, R>, input: I): Promise<R> {
   let left = FEW_CALLS;

@@ -2,10 +2,10 @@
  * Lists and copies a tree of files without following its links. Unlike `fs.cp`, these functions never
  * occupy all four of Node.js' I/O threads. A game's SDK call needs one to write the agent's journal.
  */
-import { constants, promises, type Stats } from "node:fs";
+import { constants, type Stats } from "node:fs";
 import { copyFile, lchown, mkdir, rm, statfs } from "node:fs/promises";
 import { isAbsolute, join, relative, resolve, sep } from "node:path";
-import { FEW_CALLS, type FileCalls, runFileJob, runInWorker } from "./file-jobs.ts";
+import { FEW_CALLS, type FileCalls, runFileJob, runInThisThread, runInWorker } from "./file-jobs.ts";
 import { removeTree } from "./remove-tree.ts";
 import { Semaphore } from "./semaphore.ts";
 
@@ -97,7 +97,7 @@ export async function copyTree(
   const copy = { from, to, flags, left, owner: owner && { uid: owner.uid, gid: owner.gid } };
   const create = async (entry: TreeEntry): Promise<void> => {
     signal?.throwIfAborted();
-    await createEntries({ ...promises, join }, { ...copy, entries: [entry] });
+    await runInThisThread(createEntries, { ...copy, entries: [entry] });
   };
   await mkdir(to);
   try {

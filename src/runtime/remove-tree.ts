@@ -17,8 +17,8 @@ export class MountPointError extends Error {
  * Deletes a file, a link or a folder, even a read-only one. The path need not exist. Mount points and their parent folders remain:
  * it deletes everything else, and then rejects with `MountPointError`.
  */
-export async function removeTree(path: string): Promise<void> {
-  const mounts = await runFileJob(removeEntries, path);
+export async function removeTree(path: string, run: typeof runFileJob = runFileJob): Promise<void> {
+  const mounts = await run(removeEntries, path);
   if (mounts.length > 0) throw new MountPointError(mounts);
 }
 
