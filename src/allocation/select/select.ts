@@ -50,9 +50,12 @@ export function compileSelectors(
     return { selector, state, skipsReplaced, matches };
   });
   // A named world is joined whatever the selectors say.
-  const isSelected: Matcher = (server) =>
+  const select: Matcher = (server) =>
     server.metadata.namespace === namespace &&
     (Boolean(spec.exclusiveKey) || selectors.some(({ matches }) => matches(server)));
+  // One server can list every player of a party.
+  const selected = new Map<GameServer, boolean>();
+  const isSelected: Matcher = (server) => selected.getOrInsertComputed(server, select);
   // Parties of one size get equal keys, and so share their place in the queue, unless a candidate already has one of their values.
   const need = seatsNeeded(spec, maxListItems, serversWith && ((value) => serversWith(value).some(isSelected)));
   const hasSeats = need && needMatcher(need);

@@ -88,7 +88,7 @@ const clausesOf = ({ lists, annotationKiB }: SeatsNeed): Clause[] => [
 function roomClause({ name, seats, held, deleted, capacity }: ListNeed): Clause {
   const owned = new Set([...held, ...deleted]);
   const isReturning = (listed: readonly string[]): boolean =>
-    capacity === undefined && held.length === seats && held.every((value) => listed.includes(value));
+    capacity === undefined && held.length === seats && new Set(held).isSubsetOf(new Set(listed));
   return {
     clause: `list ${name} has room for ${seats} ${seats === 1 ? "seat" : "seats"}`,
     matches: ({ status }) => {
