@@ -39,7 +39,7 @@ const sum = (values: readonly number[]): number => values.reduce((total, each) =
 
 const JOINS = "256 callers at once, 40 shared servers, no retry";
 const NEW_POD = "Each match gets a new Pod";
-const SIXTY_GAMES = "60 games on one node, on 0.11.0";
+const SIXTY_GAMES = "60 games on one node";
 
 export const savedComparisons = (): readonly Comparison[] => [
   { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures, on 0.8.0`, ...lostMatches() },
@@ -67,7 +67,7 @@ export const savedComparisons = (): readonly Comparison[] => [
   { title: "Sidecar: memory", conditions: SIXTY_GAMES, ...saved("sdk-cost", "sidecar-memory-60") },
   {
     title: "Optional node SDK server: memory per game",
-    conditions: "60 games, against Agones' sidecar, on 0.11.0",
+    conditions: "60 games, against Agones' sidecar",
     ...saved("sdk-cost", "node-localhost-memory-60"),
   },
 ];
