@@ -8,7 +8,7 @@ const BAR = { left: 350, maxWidth: 350, height: 15 };
 const LEGEND_LEFT = 620;
 const NOTE_HEIGHT = 17;
 const NOTES = [
-  "Stadion 0.10.0 and Agones 1.61-dev on two cores. Times and rates within 50% of each other count as about the same.",
+  "Stadion 0.12.0 and Agones 1.61-dev on two cores. Times and rates within 50% of each other count as about the same.",
   "For allocations, joins and the cost of a match, Agones has its better setting: the default, or a shorter wait for batches.",
 ];
 const SYSTEMS = [
