@@ -3,11 +3,12 @@
  * /dev/stdout or /dev/stdin, so a game started with `-logFile /dev/stdout` would fail or log nothing.
  */
 import { type ChildProcess, execFileSync } from "node:child_process";
-import { closeSync, constants, fstatSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, constants, fstatSync, lstatSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
 
+const INPUT = "/proc/self/fd/0";
 const NEWLINE = 0x0a;
 const MAX_HELD_BYTES = 4096;
 
@@ -38,14 +39,16 @@ export function openPipes(count: number): Pipe[] {
 }
 
 /**
- * Adds text to a piped standard input that the game has inherited, such as a container's. Linux lets a reader open the pipe's
- * other end. The wrapper must not read that input, because the rest of it may be meant for the next program.
+ * Adds text to a container's standard input, which the game has inherited. Linux lets a reader open the pipe's other end.
+ * Any other pipe is left alone, because the next program may read it.
  */
 export function addToInput(text: string): void {
   let descriptor: number | undefined;
   try {
-    if (!fstatSync(0).isFIFO()) return;
-    descriptor = openSync("/proc/self/fd/0", constants.O_WRONLY | constants.O_NONBLOCK);
+    // The local cluster opens a container's input for writing too, which the link's mode shows.
+    const isContainers = process.pid === 1 || (lstatSync(INPUT).mode & constants.S_IWUSR) !== 0;
+    if (!isContainers || !fstatSync(0).isFIFO()) return;
+    descriptor = openSync(INPUT, constants.O_WRONLY | constants.O_NONBLOCK);
     writeSync(descriptor, text);
   } catch {
     // The pipe is full, or belongs to another user.

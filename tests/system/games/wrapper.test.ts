@@ -299,6 +299,13 @@ test("a piped input that the game has not read is left for the next program", as
   expect((await new Program("sh", args, { env }).ended).out).toBe("up a\nb\n");
 });
 
+test("a stop adds no line to a piped input that the next program reads", async () => {
+  const script = String.raw`printf 'a\n' | { "$@" >/dev/null; cat; }`;
+  const game = shell("trap 'sleep 2; exit' TERM; echo up; kill $PPID; while :; do sleep 0.1; done");
+  const args = ["-c", script, "sh", process.execPath, WRAP, "--ready-on-log=up", "--stop-target=Command", ...game];
+  expect((await new Program("sh", args, { env }).ended).out).toBe("a\n");
+});
+
 test("standard input stays open when the wrapper has none", async () => {
   const game = shell("timeout 0.2 cat; echo $?");
   const args = ["-c", 'exec "$@" </dev/null', "sh", process.execPath, WRAP, "--ready-on-log=up", ...game];
