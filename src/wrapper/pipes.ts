@@ -3,10 +3,11 @@
  * /dev/stdout or /dev/stdin, so a game started with `-logFile /dev/stdout` would fail or log nothing.
  */
 import { type ChildProcess, execFileSync } from "node:child_process";
-import { closeSync, constants, fstatSync, lstatSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
+import { constants, fstatSync, lstatSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
+import { writeToPipe } from "#runtime/write-to-pipe.ts";
 
 const INPUT = "/proc/self/fd/0";
 const NEWLINE = 0x0a;
@@ -43,17 +44,12 @@ export function openPipes(count: number): Pipe[] {
  * Any other pipe is left alone, because the next program may read it.
  */
 export function addToInput(text: string): void {
-  let descriptor: number | undefined;
   try {
     // The local cluster opens a container's input for writing too, which the link's mode shows.
     const isContainers = process.pid === 1 || (lstatSync(INPUT).mode & constants.S_IWUSR) !== 0;
-    if (!isContainers || !fstatSync(0).isFIFO()) return;
-    descriptor = openSync(INPUT, constants.O_WRONLY | constants.O_NONBLOCK);
-    writeSync(descriptor, text);
+    if (isContainers && fstatSync(0).isFIFO()) writeToPipe(INPUT, text);
   } catch {
-    // The pipe is full, or belongs to another user.
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
+    // The system has no /proc.
   }
 }
 

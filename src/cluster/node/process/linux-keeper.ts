@@ -1,5 +1,4 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
-import { closeSync, constants, openSync, writeSync } from "node:fs";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { StopTarget } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -24,6 +23,7 @@ import {
 import type { Logger } from "#runtime/logger.ts";
 import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
+import { writeToPipe } from "#runtime/write-to-pipe.ts";
 import {
   gameFileOf,
   type HostProcess,
@@ -33,7 +33,7 @@ import {
   stdinFileOf,
 } from "./process-host.ts";
 import { addNote, logStopSteps, logToRun, noteGame, type RunNote, readNotes } from "./run-files.ts";
-import { RunInput, type WriteResult } from "./run-input.ts";
+import { RunInput } from "./run-input.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
 export const KEEPER_NAME = "stadion-keeper";
@@ -263,20 +263,6 @@ export class RunProcess implements HostProcess {
 
   #noted<K extends keyof RunNote>(key: K): RunNote[K] | undefined {
     return readNotes(this.runFile).find((note) => key in note)?.[key];
-  }
-}
-
-/** An agent without free descriptors waits, as for a full pipe. */
-function writeToPipe(file: string, text: string | Uint8Array): WriteResult {
-  let pipe: number | undefined;
-  try {
-    pipe = openSync(file, constants.O_WRONLY | constants.O_NONBLOCK);
-    writeSync(pipe, Buffer.from(text));
-    return "written";
-  } catch (error) {
-    return ["EAGAIN", "EMFILE", "ENFILE"].includes((error as NodeJS.ErrnoException).code ?? "") ? "full" : "closed";
-  } finally {
-    if (pipe !== undefined) closeSync(pipe);
   }
 }
 

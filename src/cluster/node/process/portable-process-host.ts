@@ -18,6 +18,7 @@ import { socketAddress } from "#net/http/local-socket.ts";
 import { watchListener } from "#net/http/socket-probe.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { exitCodeOf, killTree, sendSignal } from "#runtime/processes.ts";
+import type { WriteResult } from "#runtime/write-to-pipe.ts";
 import type { KeeperRequest, KeeperResponse } from "./portable-keeper.ts";
 import {
   type HostProcess,
@@ -30,7 +31,7 @@ import {
   type SpawnRequest,
 } from "./process-host.ts";
 import { addNote, hasLog, type KeeperRecord, readEnd, readKeeperRecords } from "./run-files.ts";
-import { RunInput, type WriteResult } from "./run-input.ts";
+import { RunInput } from "./run-input.ts";
 import { runToExit, spawnDetached } from "./spawn.ts";
 
 const KEEPER = import.meta.url.endsWith(".ts") ? "./portable-keeper.ts" : "./portable-keeper.mjs";

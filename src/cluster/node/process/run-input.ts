@@ -1,8 +1,7 @@
 /** Writes to the standard input of one run. Each text is written whole. */
 import type { Clock } from "#runtime/clock.ts";
+import type { WriteResult } from "#runtime/write-to-pipe.ts";
 
-/** `full` means that nothing was written. */
-export type WriteResult = "written" | "full" | "closed";
 type TryWrite = (text: string | Uint8Array) => WriteResult | Promise<WriteResult>;
 
 /** How long a client's line waits for room. */
