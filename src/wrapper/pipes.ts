@@ -3,10 +3,11 @@
  * /dev/stdout or /dev/stdin, so a game started with `-logFile /dev/stdout` would fail or log nothing.
  */
 import { type ChildProcess, execFileSync } from "node:child_process";
-import { constants, fstatSync, lstatSync, mkdtempSync, openSync, rmSync } from "node:fs";
+import { constants, fstatSync, lstatSync, mkdtempSync, openSync, readlinkSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
+import { filesOf } from "#runtime/games/process-tree.ts";
 import { writeToPipe } from "#runtime/write-to-pipe.ts";
 
 const INPUT = "/proc/self/fd/0";
@@ -45,8 +46,9 @@ export function openPipes(count: number): Pipe[] {
  */
 export function addToInput(text: string): void {
   try {
-    // The local cluster opens a container's input for writing too, which the link's mode shows.
-    const isContainers = process.pid === 1 || (lstatSync(INPUT).mode & constants.S_IWUSR) !== 0;
+    // In a Pod, the first process holds the pipe. The local cluster opens it for writing too, which the link's mode shows.
+    const isContainers =
+      Object.values(filesOf(1)).includes(readlinkSync(INPUT)) || (lstatSync(INPUT).mode & constants.S_IWUSR) !== 0;
     if (isContainers && fstatSync(0).isFIFO()) writeToPipe(INPUT, text);
   } catch {
     // The system has no /proc.
