@@ -192,8 +192,10 @@ async function wait(session: Session, matchId: string | undefined, options: Wait
       `the match has completed${failure} (exit code ${stopExitCode}), so it may not have saved`,
     );
   }
-  const exit = stopExitCode ? `exited with ${stopExitCode}, the code of a stop signal` : "was not seen to exit";
-  if (stopResult === "Unknown") polling.warn(`the game ${exit}, so it may not have saved`);
+  const exit = stopExitCode
+    ? `the run ended with ${stopExitCode}, the code of a stop signal`
+    : "the game was not seen to exit";
+  if (stopResult === "Unknown") polling.warn(`${exit}, so the game may not have saved`);
 }
 
 function addLabels(selector: string, before: Labels = {}): Labels {
