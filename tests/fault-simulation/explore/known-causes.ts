@@ -61,9 +61,13 @@ const meetsApiOutage = (call: EntryOf<"called">, region: string | undefined, fac
 
 export const LONGEST_ELECTION_MS = 20_000;
 
-/** The API outages that can have cost a leader its lease. */
+/** The API outages that can have cost a leader its lease. One that begins during another counts from that one's start. */
 const longOutages = (facts: Facts): EntryOf<"fault">[] =>
-  apiOutages(facts).filter(({ at, until = at }) => until - at >= 8000);
+  apiOutages(facts).filter(({ region, at, until = at }, _, all) =>
+    all.some(
+      (first) => first.region === region && first.at <= at && at <= (first.until ?? 0) && until - first.at >= 8000,
+    ),
+  );
 
 /** The long outages after which there may be no new leader yet at `time`. */
 export const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"fault">[] =>

@@ -133,12 +133,13 @@ const EXAMPLES: Record<string, Example> = {
     misses: [{ arrivedAt: 11.1 }, { outageEnd: 14 }],
   },
   "a server whose game has exited is allocated until a controller leads again after an API outage": {
-    history: ({ outageAt = 2, hasLeader = false }) => [
-      outage("eu", outageAt, 12),
+    history: ({ outageAt = 2, secondAt = 8, hasLeader = false }) => [
+      outage("eu", outageAt, 9),
+      outage("eu", secondAt, 12),
       stranded,
       hasLeader && [stored("eu-b", "controller", "Ready", 24), became("eu-b", "Ready", 24)],
     ],
-    misses: [{ outageAt: 10 }, { hasLeader: true }],
+    misses: [{ outageAt: 7 }, { secondAt: 10 }, { hasLeader: true }],
   },
   "a server whose game has exited is allocated until a lost leader's lease expires": {
     history: ({ lostAt = 20, region = "eu" }) => [fault("leader-changes", region, ["controller"], lostAt), stranded],

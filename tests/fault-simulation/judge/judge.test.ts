@@ -442,6 +442,22 @@ test("a game that begins again finds its confirmation only if its server has sta
   ]);
 });
 
+test("a Ready() outlasts a join, but no other allocation", () => {
+  const rule = "only a game that has seen an allocation undoes it";
+  const [first, second] = [
+    { ...taken, allocation: "first" },
+    { ...taken, allocation: "second" },
+  ];
+  const after = (call: "join" | "repeat"): Rule[] =>
+    broken(
+      ...[party, ready, first, quit, { ...asked, call: "Ready" } as const, second],
+      { ...called, call, match: "party", server, since: 6000 },
+      { ...second, by: "sidecar", state: "RequestReady" },
+    );
+  expect(after("join")).not.toContain(rule);
+  expect(after("repeat")).toContain(rule);
+});
+
 test("a game may free a seat while its own call to take that seat is still being written", () => {
   const [take, leave] = [
     { ...asked, call: "TakeSeat", key: "ann" },

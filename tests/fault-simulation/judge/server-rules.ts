@@ -66,11 +66,21 @@ function removal(write: Write, facts: Facts): Finding {
   };
 }
 
+/** When the allocation of `entry` was stored. A join only postpones a Ready(), so it counts as the allocation before it. */
+function allocatedAt(entry: Stored, streak: readonly Stored[], facts: Facts): number {
+  const index = streak.findIndex(({ allocation }) => allocation === entry.allocation);
+  const [before, first = entry] = [streak[index - 1], streak[index]];
+  const joins = select(facts.ofServer(entry.server), "called", { call: "join" });
+  const isJoin =
+    before?.request === first.request && joins.some(({ since, at }) => since <= first.at && first.at <= at);
+  return before && isJoin ? allocatedAt(before, streak, facts) : first.at;
+}
+
 function undoneAllocation(write: Write, facts: Facts): Finding {
   const { old, next, streak } = write;
   if (!isRelease(write) || next.by === "cluster") return undefined;
   if (next.by !== "sidecar") return { wrong: !isDue(write, facts) };
-  const { at } = streak.find(({ allocation }) => allocation === old.allocation) ?? old;
+  const at = allocatedAt(old, streak, facts);
   const hasLeftSince =
     askedIn(next.server, at, next.at, facts).some(({ call }) => ["Ready", "Reserve", "Shutdown"].includes(call)) ||
     select(between(facts.ofServer(next.server), at, next.at), "closed").length > 0;
