@@ -1,14 +1,18 @@
 /** The guide to daily operation on real Pods, as a user who has only the guide's role. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { afterAll, beforeAll } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
 import { operateGames, TEEWORLDS } from "#tests/game-table/daily-operation.ts";
 import { FREECIV } from "#tests/game-table/debian-games.ts";
+import { allocate, applyFleet, stadionOn } from "#tests/game-table/in-cluster.ts";
+import { writeFiles } from "#tests/game-table/run-table.ts";
+import { askUdp } from "#tests/process-harness/ask.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { loadScriptGames, scriptGames } from "../pod-cluster/script-games.ts";
 
 const GUIDE = new URL("../../../docs/guides/daily-operation.md", import.meta.url);
 const DATA = ["freeciv/**", "teeworlds/data/{maps/dm1.map,mapres/bg_cloud1.png}"];
+const WRAPPER = ["/usr/local/bin/node", "/app/wrap.mjs"];
 
 const cluster = await PodCluster.connect();
 const kubeconfig = cluster.sandbox.path("operator-kubeconfig");
@@ -47,6 +51,25 @@ afterAll(async () => {
 operateGames({
   ...scriptGames(cluster.sandbox),
   operatorFlags: `--kubeconfig ${kubeconfig}`,
-  wrapper: ["/usr/local/bin/node", "/app/wrap.mjs"],
+  wrapper: WRAPPER,
   kubectl: (...words) => cluster.kubectl(`--kubeconfig=${kubeconfig}`, ...words),
+});
+
+test.concurrent.for([
+  { name: "as the first process", launcher: [] },
+  { name: "below tini", launcher: ["/bin/tini", "--"] },
+  { name: "below the runner", launcher: [], launch: { when: "Created" } },
+])("with an open input, the wrapper answers a script's prompt $name", async ({ launcher, launch }) => {
+  await using cleanup = new AsyncDisposableStack();
+  const games = scriptGames(cluster.sandbox);
+  const options = { ...games, env: { ...games.env, PORT: "7654" } };
+  const script = "./game\nread -r _\necho answered >answer";
+  const folder = writeFiles({ script }, cleanup);
+  const command = [...launcher, ...WRAPPER, "--ready-on-port", "--", `${folder}/start`];
+  const game = { name: "", script, folder, command, graceSeconds: 5, container: { stdin: true } };
+  const spec = { reuse: undefined, launch, ports: [{ name: "game", containerPort: 7654 }] };
+  const fleet = await applyFleet(options, { ...game, spec }, cleanup);
+  await askUdp((await allocate(options, fleet, fleet)).address, "finish");
+  expect(await stadionOn(options, `match wait ${fleet} --fleet ${fleet}`)).toContain("Completed");
+  expect(readFileSync(`${folder}/answer`, "utf8")).toBe("answered\n");
 });
