@@ -42,7 +42,7 @@ const NEW_POD = "Each match gets a new Pod";
 const SIXTY_GAMES = "60 games on one node";
 
 export const savedComparisons = (): readonly Comparison[] => [
-  { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures, on 0.8.0`, ...lostMatches() },
+  { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures`, ...lostMatches() },
   { title: "Time for one allocation", conditions: "One caller", ...saved("pod-burst", "pod-allocation-alone") },
   {
     title: "Allocations a second",
