@@ -41,7 +41,8 @@ test("a game without a stream neither delays the upgrade nor is refused", async 
   await sdk.reserve(60);
   expect(servers.tryClose()).toBe(true);
   await sdk.allocate();
-  expect(state()).toBe("Allocated");
+  // The reservation protects the server, so the call does not wait for its write.
+  await expect.poll(state).toBe("Allocated");
 });
 
 test("a server that has stopped does not delay the upgrade", async () => {

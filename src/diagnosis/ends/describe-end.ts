@@ -47,7 +47,7 @@ function exitClause({ exitCode, signal, stopExitCode }: Cause): string {
 
 const stopClause = (cause: Cause): string =>
   cause.stopExitCode && !cause.stopFailure
-    ? `, and the game exited on its stop signal${exitClause(cause)}, so it may not have saved`
+    ? `, and the run ended on a stop signal${exitClause(cause)}, so the game may not have saved`
     : describeFailedStop(cause.stopFailure) + exitClause(cause);
 
 export function describeCause(cause: Cause): string {

@@ -133,13 +133,12 @@ const EXAMPLES: Record<string, Example> = {
     misses: [{ arrivedAt: 11.1 }, { outageEnd: 14 }],
   },
   "a server whose game has exited is allocated until a controller leads again after an API outage": {
-    history: ({ outageAt = 2, secondAt = 8, hasLeader = false }) => [
-      outage("eu", outageAt, 9),
-      outage("eu", secondAt, 12),
+    history: ({ outageAt = 2, hasLeader = false }) => [
+      outage("eu", outageAt, 12),
       stranded,
       hasLeader && [stored("eu-b", "controller", "Ready", 24), became("eu-b", "Ready", 24)],
     ],
-    misses: [{ outageAt: 7 }, { secondAt: 10 }, { hasLeader: true }],
+    misses: [{ outageAt: 10 }, { hasLeader: true }],
   },
   "a server whose game has exited is allocated until a lost leader's lease expires": {
     history: ({ lostAt = 20, region = "eu" }) => [fault("leader-changes", region, ["controller"], lostAt), stranded],
@@ -394,6 +393,19 @@ describe.for(KNOWN_FAILURES.map((each) => [each.name, each] as const))("%s", ([n
     expect(misses).not.toEqual([]);
     for (const miss of misses) expect(verdicts(miss), JSON.stringify(miss)).toEqual(new Set(["new"]));
   });
+});
+
+test("short outages cost a leader its lease only if they overlap", () => {
+  const name = "a server whose game has exited is allocated until a controller leads again after an API outage";
+  const verdicts = (firstAt: number, secondAt: number) => {
+    const history = timedHistory([request, outage("eu", firstAt, 9), outage("eu", secondAt, 12), stranded]);
+    const { rules, features } = KNOWN_FAILURES.find((each) => each.name === name) ?? expect.unreachable();
+    const violations = judge(history).filter(({ rule }) => rules.includes(rule));
+    return new Set(violations.map((violation) => knownFailureOf(violation, history, features) ?? "new"));
+  };
+  expect(verdicts(2, 8)).toEqual(new Set([name]));
+  expect(verdicts(7, 8)).toEqual(new Set(["new"]));
+  expect(verdicts(2, 10)).toEqual(new Set(["new"]));
 });
 
 test("an outage before a restore prolongs its pause only by an election", () => {
