@@ -38,6 +38,40 @@ describe("PortAllocator", () => {
     expect(given.some(({ waitsForNode }) => waitsForNode)).toBe(false);
   });
 
+  describe("with a Static port inside the range", () => {
+    const fixed: GameServerPort = { ...dynamic, name: "fixed", portPolicy: "Static", hostPort: 7001 };
+    const next = (ports: PortAllocator, uid: string) => ports.allocate(server(uid, [dynamic]));
+
+    test("assigns its number last, and reports that this server waits for a node", () => {
+      const ports = allocator(7000, 7002);
+      ports.observe(server("static", [fixed]));
+      const given = ["a", "b", "c"].map((uid) => next(ports, uid));
+      expect(given.slice(0, 2).flatMap(({ gameServer }) => hostPorts(gameServer))).not.toContain(7001);
+      expect(given.map(({ waitsForNode }) => waitsForNode)).toEqual([false, false, true]);
+    });
+
+    test("frees its number with the server, however often that was observed", () => {
+      const ports = allocator(7001, 7001);
+      for (const _ of [1, 2]) ports.observe(server("static", [fixed]));
+      ports.release("static");
+      expect(next(ports, "a").waitsForNode).toBe(false);
+    });
+
+    test.for([true, false])("gives the same server's Dynamic port another number (observed: %s)", (isObserved) => {
+      const ports = allocator(7000, 7001);
+      const both = server("both", [fixed, dynamic]);
+      if (isObserved) ports.observe(both);
+      for (const _ of [1, 2]) expect(hostPorts(ports.allocate(both).gameServer)).toEqual([7001, 7000]);
+    });
+
+    test("frees its number with a cancelled reservation", () => {
+      const ports = allocator(7000, 7001);
+      expect(ports.reserve(server("both", [fixed, dynamic]), "set")).toBeDefined();
+      ports.cancelAll("set");
+      expect(["a", "b"].map((uid) => next(ports, uid).waitsForNode)).toEqual([false, false]);
+    });
+  });
+
   test("still allocates when no port is free, and reports that the server waits for a node", () => {
     const ports = allocator(7000, 7001);
     ports.setNodes(1);
@@ -129,12 +163,12 @@ describe("PortAllocator", () => {
     expect(hostPorts(ports.allocate(server("c", [dynamic])).gameServer)).toEqual([7001]);
   });
 
-  test("a Static port inside the range is neither allocated nor released", () => {
+  test("releasing a Static port does not free another server's use of its number", () => {
     const ports = allocator(7000, 7000);
     ports.setNodes(1);
     const fixed: GameServerPort = { portPolicy: "Static", hostPort: 7000, containerPort: 7000 };
     ports.observe(server("a", [fixed]));
-    expect(ports.allocate(server("b", [dynamic])).waitsForNode).toBe(false);
+    expect(ports.allocate(server("b", [dynamic])).waitsForNode).toBe(true);
     ports.release("a");
     expect(ports.allocate(server("c", [dynamic])).waitsForNode).toBe(true);
   });

@@ -25,6 +25,10 @@ export class PortsExhausted extends Error {
   readonly code = "PortsExhausted";
 }
 
+type Holdings = Map<string, ReadonlyMap<number, PortPool>>;
+
+const isStatic = ({ portPolicy }: GameServerPort): boolean => portPolicy === "Static";
+
 interface FollowedCaches {
   readonly gameServers: Informer<GameServer>;
   readonly nodes: Informer<Node>;
@@ -56,7 +60,9 @@ export class PortAllocator {
   readonly #product: CloudProduct;
   readonly #listeners: PortAllocatorOptions["listeners"];
   /** By UID, or by key for a reservation: each number and the pool it came from. */
-  readonly #held = new Map<string, ReadonlyMap<number, PortPool>>();
+  readonly #held: Holdings = new Map();
+  /** The same for Static ports inside a range, which count as a use of their number. */
+  readonly #static: Holdings = new Map();
   /** The group of each reservation, by the key of its server. */
   readonly #reserved = new Map<string, string>();
   #nodes = 0;
@@ -108,6 +114,7 @@ export class PortAllocator {
         unknownRange: [],
       };
 
+    this.#record(this.#static, gameServer, isStatic);
     const numbers = this.#pick(gameServer);
     const first: GameServerPort[] = [];
     const appended: GameServerPort[] = [];
@@ -167,24 +174,31 @@ export class PortAllocator {
   observe(gameServer: GameServer): void {
     if (this.#product.placeholderPorts) return;
     if (this.#reserved.size > 0) this.cancel(objectKey(gameServer));
-    const uid = gameServer.metadata.uid ?? "";
-    const held = this.#held.get(uid) ?? new Map<number, PortPool>();
+    this.#record(this.#held, gameServer, needsHostPort);
+    this.#record(this.#static, gameServer, isStatic);
+  }
+
+  /** Releases all of a server's ports. */
+  release(uid: string): void {
+    for (const holdings of [this.#held, this.#static]) {
+      for (const [number, pool] of holdings.get(uid) ?? []) pool.put(number);
+      holdings.delete(uid);
+    }
+  }
+
+  #record(holdings: Holdings, { metadata, spec }: GameServer, counts: (port: GameServerPort) => boolean): void {
+    const { uid = "" } = metadata;
+    const held = holdings.get(uid) ?? new Map<number, PortPool>();
     const now = new Map<number, PortPool>();
-    for (const port of gameServer.spec.ports ?? []) {
-      if (!needsHostPort(port) || port.hostPort === undefined) continue;
+    for (const port of spec.ports ?? []) {
+      if (!counts(port) || port.hostPort === undefined) continue;
       const pool = held.get(port.hostPort) ?? this.#poolHolding(port, port.hostPort);
       if (pool) now.set(port.hostPort, pool);
     }
     if (now.size === 0) return;
     for (const [number, pool] of now) if (!held.has(number)) pool.hold(number);
     for (const [number, pool] of held) if (!now.has(number)) pool.put(number);
-    this.#held.set(uid, now);
-  }
-
-  /** Releases all of a server's ports. */
-  release(uid: string): void {
-    for (const [number, pool] of this.#held.get(uid) ?? []) pool.put(number);
-    this.#held.delete(uid);
+    holdings.set(uid, now);
   }
 
   /** Picks a server's ports by pool, reusing those it holds and releasing those it no longer needs. */
