@@ -212,6 +212,10 @@ test("after a node has died, exactly the unfinished rooms are refunded, long bef
   await untilReadyOff(node);
   const elsewhere = await openRooms(2);
   await cluster.kubectl("taint", "node", node, "stadion.dev/maintenance-");
+  await retry(async () => {
+    const room = await openRooms(1);
+    expect([room.server, await room.end()]).toEqual([unfinished.server, ["won"]]);
+  });
 
   await workers.find(({ nodeName }) => nodeName === node)?.kill();
   // The dead server is the fullest, so it gets new rooms unless the players name a room that they have lost there.
