@@ -107,6 +107,14 @@ export const REPAIRS: readonly Edit[] = [
     },
   ),
   ...edits(
+    { why: "cli-table3 is no longer a dependency." },
+    {
+      "benchmarks/bad-days/results.ts": [
+        ['import Table from "cli-table3";', "class Table extends Array { constructor(_options) { super(); } }"],
+      ],
+    },
+  ),
+  ...edits(
     { why: "A function has moved to src/rules." },
     {
       "src/controllers/testing/rollout-fixture.ts": [
