@@ -20,6 +20,14 @@ export const DIFFERENCES: readonly Difference[] = [
     { "src/sdkserver/runs/game-runs.test.ts": [["(run|run-start|", "(run|run-start|run-exit|match-end|"]] },
   ),
   ...edits(
+    { reason: "corrected result", why: "A server that gets the number of a Static port waits for another node." },
+    {
+      "src/controllers/ports/port-allocator.test.ts": [
+        ['toBe(false);\n    ports.release("a");', 'toBe(true);\n    ports.release("a");'],
+      ],
+    },
+  ),
+  ...edits(
     { reason: "text for people", why: "The dashboard words outcomes and problems as the CLI does." },
     {
       "tests/system/dashboard/browser.test.ts": [
