@@ -1,10 +1,5 @@
 /** The chart as `helm template` renders it without a cluster. The extensions must then find their limit on waiting allocations. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
-import { parseAllDocuments } from "yaml";
-import { eventually } from "#tests/process-harness/eventually.ts";
-import { MANIFESTS } from "../../tools/chart/files.ts";
 import { KUBERNETES_VERSION } from "../../tools/kubernetes-tools.ts";
 import { Account } from "./rig/account.ts";
 import { gkeVersionFlag } from "./rig/clouds.ts";
@@ -14,11 +9,8 @@ import { FLEET_SELECTOR } from "./rig/objects.ts";
 import type { Shortage } from "./rig/shortage.ts";
 import { expectBurstToBeServed, openShortage } from "./rig/shortage-case.ts";
 
-const FLOW_CONTROL = parseAllDocuments(readFileSync(join(MANIFESTS, "flow-control", "stadion.yaml"), "utf8"))
-  .map((document) => document.toJS())
-  .filter(({ apiVersion }) => apiVersion.startsWith("flowcontrol."));
-
-const upgraded = await openShortage({ helmFlags: [], existing: FLOW_CONTROL });
+const unknown = await openShortage({ helmFlags: [] });
+const enabled = await openShortage({ helmFlags: [], settings: ["stadion.flowControl.enabled=true"] });
 const gke = await openShortage({
   helmFlags: [],
   apiServerFlags: [...FEWER_PLUGINS, gkeVersionFlag(KUBERNETES_VERSION)],
@@ -33,14 +25,16 @@ async function held({ installation }: Shortage): Promise<number> {
   return replies.filter(({ status }) => status === 201).length;
 }
 
-test("the levels of an earlier release keep their limit, until they are removed", async () => {
+test("outside GKE, the limit rises to that of a cluster without the levels", async () => {
   // One fleet gets four fifths of a replica's limit. The requests may all reach one replica, or both.
-  expect(await held(upgraded)).toBe(40);
-  const level = "/apis/flowcontrol.apiserver.k8s.io/v1/prioritylevelconfigurations/stadion-allocations";
-  await upgraded.installation.client.raw("DELETE", level);
-  await eventually(async () => expect(await held(upgraded)).toBeLessThanOrEqual(32), { within: 90_000 });
-  expect(await held(upgraded)).toBeGreaterThanOrEqual(16);
-}, 180_000);
+  const count = await held(unknown);
+  expect(count).toBeGreaterThanOrEqual(16);
+  expect(count).toBeLessThanOrEqual(32);
+});
+
+test("enabling the levels gives the highest limit", async () => {
+  expect(await held(enabled)).toBe(40);
+});
 
 test("GKE keeps the lowest limit", async () => {
   const count = await held(gke);
@@ -49,5 +43,5 @@ test("GKE keeps the lowest limit", async () => {
 });
 
 test("without the levels, 50 concurrent allocations all succeed", async () => {
-  for (const shortage of [upgraded, gke]) await expectBurstToBeServed(shortage);
+  for (const shortage of [unknown, gke]) await expectBurstToBeServed(shortage);
 }, 180_000);

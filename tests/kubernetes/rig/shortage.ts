@@ -59,8 +59,6 @@ export interface Setup {
   readonly apiServerFlags?: readonly string[];
   /** What Helm is told about the cluster. */
   readonly helmFlags?: readonly string[];
-  /** Objects that the cluster has before the programs start. */
-  readonly existing?: readonly object[];
 }
 
 /** The chart's defaults for GKE, on an API server with the 122 slots that a new GKE cluster is reported to have. */
@@ -93,17 +91,12 @@ export class Shortage implements AsyncDisposable {
     }
   }
 
-  async #open(
-    checkout: string,
-    folder: string,
-    { settings, apiServerFlags, helmFlags, existing = [] }: Setup,
-  ): Promise<void> {
+  async #open(checkout: string, folder: string, { settings, apiServerFlags, helmFlags }: Setup): Promise<void> {
     const installation = this.#cleanup.use(
       await Installation.open(checkout, folder, settings, apiServerFlags, helmFlags),
     );
     this.installation = installation;
     const { client } = installation;
-    for (const object of existing) await installation.create(object);
     await client.raw("POST", "/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas", BYSTANDER_SCHEMA);
     await client.raw("POST", "/api/v1/namespaces/default/serviceaccounts", { metadata: { name: "bystander" } });
     const roles = "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
