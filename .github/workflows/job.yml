@@ -29,7 +29,7 @@ jobs:
           node-version: 26
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:
