@@ -1,5 +1,5 @@
 /**
- * The package's public API. It runs in the caller's process, on Node.js 20 or later; the cluster runs in child processes.
+ * The package's public API. It runs in the caller's process, and the cluster runs in child processes.
  *
  * @example
  * const cluster = await start();

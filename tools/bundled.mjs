@@ -1,4 +1,4 @@
-/** Checks whether `dist/` matches the sources. Plain JavaScript, since it runs on Node.js 20. */
+/** Checks whether `dist/` matches the sources. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

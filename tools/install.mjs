@@ -1,68 +1,34 @@
-/** Installs what package-lock.json lists, unless it is already installed. Plain JavaScript, since it runs on Node.js 20. */
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { join, relative } from "node:path";
+/** Installs what package-lock.json lists, unless it is already installed. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { isNewEnough } from "../src/runtime/node-versions.mjs";
-import { findInstalledNode } from "../src/runtime/pinned-node.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/**
- * On failure, exits the process and leaves `node_modules` unchanged.
- * @returns {Promise<boolean>} Whether it replaced the running Node.js with another version.
- */
+/** On failure, exits the process and leaves `node_modules` unchanged. */
 export async function install() {
-  linkNode();
-  if (isInstalled()) return false;
+  if (isInstalled()) return;
   console.error("Installing dependencies (once) …");
   await replacePackages();
-  linkNode();
-  if (!hasNode()) {
-    console.error(
-      `No Node 26 package was installed for ${process.platform}-${process.arch}: install Node 26.4 or later yourself and run the command again.`,
-    );
-    if (!isNewEnough()) process.exit(1);
-  }
-  const node = findInstalledNode();
-  return node?.file === process.execPath && node.version !== process.versions.node;
+  // The running Node.js may be the pinned one, which an update replaces.
+  if (execFileSync(process.execPath, ["--version"], { encoding: "utf8" }).trim() !== process.version) await runAgain();
 }
 
-const hasNode = () => existsSync(`${root}node_modules/.bin/node`);
-
-/** npm 10 deletes `node_modules/.bin/node` when it discards the other platforms' packages, whose command has the same name. */
-function linkNode() {
-  const node = findInstalledNode()?.file;
-  if (hasNode() || !node?.startsWith(join(root, "node_modules"))) return;
-  const bin = join(root, "node_modules", ".bin");
-  mkdirSync(bin, { recursive: true });
-  // Renamed into place, because another run may be doing the same.
-  const link = join(bin, `node-${process.pid}`);
-  const target = relative(bin, node);
-  rmSync(link, { force: true });
-  if (process.platform === "win32") {
-    writeFileSync(link, `@"%~dp0${target}" %*\r\n`);
-    renameSync(link, join(bin, "node.cmd"));
-    // Without this script for Git Bash, `npx node` would download a package of that name.
-    writeFileSync(link, `#!/bin/sh\nexec "$(dirname "$0")/${target.replaceAll("\\", "/")}" "$@"\n`);
-  } else symlinkSync(target, link);
-  renameSync(link, join(bin, "node"));
+/** Runs this program on the Node.js that is now at its path, and exits with its code. */
+async function runAgain() {
+  const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], { stdio: "inherit" });
+  for (const signal of SIGNALS) process.on(signal, () => child.kill(signal));
+  const [code] = await once(child, "exit");
+  process.exit(code ?? 1);
 }
 
 /** Whether npm has recorded every locked package as installed. Packages for other platforms may be missing. */
 export function isInstalled() {
   const { packages } = JSON.parse(readFileSync(`${root}package-lock.json`, "utf8"));
   const installedLock = `${root}node_modules/.package-lock.json`;
-  if (!existsSync(installedLock) || !(hasNode() || isNewEnough())) return false;
+  if (!existsSync(installedLock)) return false;
   const { packages: installed } = JSON.parse(readFileSync(installedLock, "utf8"));
   return Object.entries(packages).every(([path, { version, integrity, optional, devOptional, link }]) => {
     if (link || !path.startsWith("node_modules/")) return true;
@@ -74,7 +40,6 @@ export function isInstalled() {
 
 /** Installs into a temporary folder and then swaps it in, so that a running cluster keeps its Node.js and packages meanwhile. */
 async function replacePackages() {
-  const { spawn } = await import("node:child_process");
   const temporary = mkdtempSync(`${root}.install-`);
   // Overwrites npm's spinner.
   const clear = process.stderr.isTTY ? "\r\x1b[K" : "";
@@ -109,7 +74,6 @@ async function replacePackages() {
   if (stopped) giveUp(130, "Installation was interrupted; nothing was changed.");
   if (why !== 0) giveUp(1, `Installation failed (exit code ${why}); see npm's output above.`);
   // Another run may have finished first, and be using its packages.
-  linkNode();
   if (isInstalled()) return rmSync(temporary, { recursive: true, force: true });
   const [before, after, destination] = [`${temporary}/before`, `${temporary}/node_modules`, `${root}node_modules`];
   try {
@@ -141,13 +105,12 @@ async function endOf(child, grouped) {
     kill(signal);
     setTimeout(kill, GRACE_MS, "SIGKILL").unref();
   };
-  const signals = ["SIGINT", "SIGTERM", "SIGHUP"];
-  for (const signal of signals) process.on(signal, stop);
+  for (const signal of SIGNALS) process.on(signal, stop);
   const why = await new Promise((resolve) => {
     child.once("error", (error) => resolve(error.message));
     child.once("exit", (code, signal) => resolve(code ?? signal));
   });
-  for (const signal of signals) process.off(signal, stop);
+  for (const signal of SIGNALS) process.off(signal, stop);
   if (stopped) kill("SIGKILL");
   return { why, stopped };
 }

@@ -1,17 +1,7 @@
 /** @module-tag slow */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
@@ -20,13 +10,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 let clone: string;
 beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), "stadion-install-"));
-  for (const file of [
-    "tools/run.mjs",
-    "tools/install.mjs",
-    "src/runtime/pinned-node.mjs",
-    "src/runtime/node-package.mjs",
-    "src/runtime/node-versions.mjs",
-  ])
+  for (const file of ["tools/run.mjs", "tools/install.mjs", "tools/require-node.mjs", "src/runtime/node-versions.mjs"])
     cpSync(join(import.meta.dirname, "..", file), join(clone, file));
   write("package.json", { name: "clone" });
   write("package-lock.json", LOCK);
@@ -100,14 +84,10 @@ test("runs the script with its own arguments after installing", () => {
   expect(packages()).toEqual(["needed", "tool"]);
 });
 
-test.runIf(process.platform === "linux")("restores the link to the pinned Node.js that npm 10 deletes", () => {
-  install();
-  const node = `node_modules/node-linux-${process.arch}/bin/node`;
-  write(node, {});
-  write(`node_modules/node-linux-${process.arch}/package.json`, { version: "26.10.0" });
-  rmSync(join(clone, "node_modules/.bin/node"));
-  expect(install()).toEqual({ status: 0, err: "" });
-  expect(realpathSync(join(clone, "node_modules/.bin/node"))).toBe(realpathSync(join(clone, node)));
+test("refuses a Node.js that is too old, and changes nothing", () => {
+  const older = '--import=data:text/javascript,Object.defineProperty(process.versions,"node",{value:"26.3.1"})';
+  const { status, stderr } = spawnSync(process.execPath, [older, ...command()], { env: environment() });
+  expect([status, String(stderr), calls()]).toEqual([1, expect.stringMatching(/26\.4 or later.*26\.3\.1/), []]);
 });
 
 test("does not run npm again once the dependencies are installed", () => {
@@ -119,7 +99,6 @@ test("does not run npm again once the dependencies are installed", () => {
 
 test("accepts the user's own npm install, unless a locked package is missing from it", () => {
   for (const [path, found] of Object.entries(PACKAGES).slice(0, 2)) write(`${path}/package.json`, found);
-  write("node_modules/.bin/node", {});
   write("node_modules/.package-lock.json", { packages: Object.fromEntries(Object.entries(PACKAGES).slice(0, 2)) });
   expect(install()).toEqual({ status: 0, err: "" });
   expect(calls()).toEqual([]);

@@ -1,5 +1,3 @@
-/** Plain JavaScript for Node 20 and later. */
-
 /** The options of `stadion start`, including the global one. */
 const OPTIONS = [
   "data-dir",

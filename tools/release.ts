@@ -4,11 +4,11 @@ import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "commander";
-import { NODE_PACKAGES } from "#runtime/node-package.mjs";
 import { ROOT, Workspace } from "#tests/conformance/workspace.ts";
 import { DEFAULT_REGISTRY, REGISTRY_PATTERN } from "./images/images.ts";
+import { readPins } from "./pinned-node.ts";
 import { PARTS, type Part } from "./release/artifacts.ts";
-import { describeUpdates, newestPins, UPDATE_COMMAND } from "./release/node-pins.mjs";
+import { describeUpdates, newestPins, UPDATE_COMMAND } from "./release/node-pins.ts";
 import { filesWithOtherVersion, readVersion, setVersion } from "./release/version.ts";
 
 interface Options {
@@ -83,10 +83,11 @@ async function build({ registry, skip = [], allowOutdatedNode }: Options): Promi
 /** An unreachable registry fails too, since the release could otherwise lack a security fix unnoticed. */
 async function checkNodePins(): Promise<void> {
   const override = "To build with the current pins, pass --allow-outdated-node";
-  const newest = await newestPins(NODE_PACKAGES).catch((cause: Error) => {
+  const pins = readPins();
+  const newest = await newestPins(pins).catch((cause: Error) => {
     throw new Error(`${cause.message}\n${override}`, { cause });
   });
-  const lines = describeUpdates(NODE_PACKAGES, newest).map((line) => `  ${line}\n`);
+  const lines = describeUpdates(pins, newest).map((line) => `  ${line}\n`);
   if (lines.length > 0)
     throw new Error(
       `a newer Node.js than the pinned one exists:\n${lines.join("")}Run: ${UPDATE_COMMAND}\n${override}`,

@@ -1,11 +1,11 @@
 /**
- * `node tools/run.mjs FILE [ARGUMENT…]`: installs the dependencies if needed, then runs FILE on the pinned Node.js. The npm scripts
- * use it so that each works in a fresh clone. Plain JavaScript, since it runs on Node.js 20.
+ * `node tools/run.mjs FILE [ARGUMENT…]`: installs the dependencies if needed, then runs FILE.
+ * The npm scripts use it so that each works in a fresh clone.
  */
+import "./require-node.mjs";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { needPinnedNode } from "../src/runtime/pinned-node.mjs";
 import { install } from "./install.mjs";
 
 /** The other scripts describe themselves in their opening comment. */
@@ -23,6 +23,6 @@ if (process.argv.at(-1) === "--help" && !WITH_OWN_HELP.includes(process.argv[2])
   process.exit(0);
 }
 
-await needPinnedNode({ isReplaced: await install() });
+await install();
 process.argv.splice(1, 2, resolve(process.argv[2]));
 await import(pathToFileURL(process.argv[1]).href);

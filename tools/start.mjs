@@ -1,6 +1,5 @@
-/** `npm start`: installs and builds if needed, then runs `stadion start`. Plain JavaScript, since it runs on Node.js 20. */
-
-import { needPinnedNode } from "../src/runtime/pinned-node.mjs";
+/** `npm start`: installs and builds if needed, then runs `stadion start`. */
+import "./require-node.mjs";
 import { isBundled, root } from "./bundled.mjs";
 import { install } from "./install.mjs";
 import { takenByNpm } from "./npm-flags.mjs";
@@ -10,7 +9,7 @@ if (taken !== undefined) {
   console.error(`error: npm did not pass ${taken} on: put Stadion's flags after --, as in "npm start -- ${taken}"`);
   process.exit(2);
 }
-await needPinnedNode({ isReplaced: await install() });
+await install();
 if (!isBundled()) {
   try {
     const { bundle } = await import("./build/bundle.ts");

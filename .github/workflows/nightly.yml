@@ -83,10 +83,7 @@ jobs:
     timeout-minutes: 20
     steps:
       - *checkout
-      - uses: actions/setup-node@v6
-        with:
-          # The oldest version that the tutorial allows, so that Stadion has to bring its own.
-          node-version: 20
+      - *node
       - run: npm run test:tutorial
         shell: bash
 

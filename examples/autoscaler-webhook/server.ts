@@ -1,7 +1,7 @@
 /**
  * A webhook for FleetAutoscalers: keeps a percentage of the servers free, and never fewer than two.
  *
- *     npx node examples/autoscaler-webhook/server.ts 8000
+ *     node examples/autoscaler-webhook/server.ts 8000
  *     kubectl apply -f examples/autoscaler-webhook/fleetautoscaler.yaml
  */
 import { createServer } from "node:http";

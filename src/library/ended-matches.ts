@@ -1,4 +1,4 @@
-/** The loop of `endedMatches`. It runs in the caller's process, so it may use only what Node.js 20 has. */
+/** The loop of `endedMatches`. It runs in the caller's process. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { StadionError } from "#operations/errors.ts";
 import type { EndedMatch, EndedMatchesOptions, Match, MatchOptions, OpenMatch, OpenMatches } from "./match-types.ts";

@@ -1,4 +1,3 @@
-/** Runs in the caller's process too, so it may use only what Node.js 20 has. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runInThisThread } from "../runtime/file-jobs.ts";
 import { MountPointError, removeTree } from "../runtime/remove-tree.ts";

@@ -1,11 +1,10 @@
-/** Runs in the caller's process, so it may use only what Node.js 20 has. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, realpath } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { StadionError } from "#operations/errors.ts";
-import { findNode } from "#runtime/pinned-node.mjs";
+import { isNewEnough, TOO_OLD } from "#runtime/node-versions.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { messageOf } from "../runtime/describe-error.ts";
 import { endedMatches } from "./ended-matches.ts";
@@ -23,13 +22,11 @@ const MAX_TMPDIR_BYTES = 60;
  * not keep the process alive. It stops when `stop()` is called or the process ends, even by SIGKILL.
  */
 export async function start(options: StartOptions = {}): Promise<LocalCluster> {
-  const node = await findNode().catch((cause: unknown) => {
-    throw new StadionError("NotRunning", messageOf(cause), { cause });
-  });
+  if (!isNewEnough()) throw new StadionError("NotRunning", TOO_OLD);
   const dataDir = await temporaryFolder().catch((cause: unknown) => {
     throw new StadionError("NotRunning", `cannot create a temporary folder: ${messageOf(cause)}`, { cause });
   });
-  const host = new HostProcess(node, dataDir);
+  const host = new HostProcess(dataDir);
   const stop = async (): Promise<void> => {
     await host.stop();
     // The host deletes it, unless the host was killed.
@@ -109,11 +106,11 @@ class HostProcess {
   readonly #pending = new Map<number, (response: Omit<HostResponse, "id">) => void>();
   #nextId = 0;
 
-  constructor(node: string, dataDir: string) {
+  constructor(dataDir: string) {
     const program = import.meta.url.endsWith(".ts") ? "./host-process.ts" : "./host-process.mjs";
     // The caller's loaders and debugger flags are not meant for the cluster.
     const { NODE_OPTIONS: _, ...env } = process.env;
-    this.#child = spawn(node, [fileURLToPath(new URL(program, import.meta.url)), dataDir], {
+    this.#child = spawn(process.execPath, [fileURLToPath(new URL(program, import.meta.url)), dataDir], {
       env,
       // In its own process group, it can still clean up after the caller's group is killed.
       detached: true,

@@ -1,4 +1,4 @@
-/** The loop of `waitForStop`. It runs in the caller's process, so it may use only what Node.js 20 has. */
+/** The loop of `waitForStop`. It runs in the caller's process. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StadionError } from "#operations/errors.ts";
 import { FORGOTTEN } from "./ended-matches.ts";

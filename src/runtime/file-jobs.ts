@@ -3,7 +3,6 @@
  * synchronous one, so a large job makes synchronous calls in a worker thread.
  *
  * The worker gets the job's source instead of a file, because an upgrade can replace the files of a running node agent.
- * The library's caller runs this too, so it may use only what Node.js 20 has.
  */
 import { once } from "node:events";
 import { promises } from "node:fs";

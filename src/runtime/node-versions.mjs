@@ -1,7 +1,9 @@
-/** Which versions of Node.js can run Stadion, and which are patched. Plain JavaScript, since it runs on Node.js 20. */
+/** Which versions of Node.js can run Stadion, and which are patched. Plain JavaScript, so that an older one can load it. */
 
 /** The last security release in the pinned Node.js' changelog. `npm run update:node` rewrites it. */
 export const SECURITY_RELEASE = "26.15.0";
+
+export const TOO_OLD = `Stadion needs Node.js 26.4 or later, and ${process.execPath} is ${process.versions.node}`;
 
 /**
  * Orders versions from oldest to newest. It ignores a prerelease suffix.

@@ -1,6 +1,6 @@
 /**
  * Deletes a game's files without following a link or entering a mount point, because its saves may be behind either.
- * It occupies at most one I/O thread. The library's caller runs it too, so it may use only what Node.js 20 has.
+ * It occupies at most one I/O thread.
  */
 import { type FileCalls, runFileJob } from "./file-jobs.ts";
 

@@ -1,4 +1,4 @@
-/** Waits until a game listens on its port. The wrapper imports this file, so it uses only APIs of Node.js 20. */
+/** Waits until a game listens on its port. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { protocolsOf } from "#api/core/supervision.ts";

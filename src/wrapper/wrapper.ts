@@ -1,4 +1,4 @@
-/** Runs an unmodified game server and makes its SDK calls. It runs in games' images, so it uses only APIs of Node.js 20. */
+/** Runs an unmodified game server and makes its SDK calls. */
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";

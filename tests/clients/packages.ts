@@ -51,8 +51,7 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
       const consumer = w.copy(`${DRIVERS}/node`, "consumer");
       writeFileSync(join(consumer, "package.json"), "{}");
       await w.run([...NPM_INSTALL, tarball], { cwd: consumer });
-      // The Node.js that started npm, which may be older than the pinned one.
-      return [process.env.npm_node_execpath ?? process.execPath, join(consumer, "driver.mjs"), "@stadion/client"];
+      return [process.execPath, join(consumer, "driver.mjs"), "@stadion/client"];
     },
   },
   "client-go": {

@@ -59,7 +59,7 @@ async function main(): Promise<boolean> {
     console.error(`The upgrade tests will fail, because the last release could not be built: ${error}`);
   }
   if (!smoke && selectsPodTests("restore.full.test.ts")) installEtcd("etcdutl");
-  if (!smoke && selectsPodTests("{registry,own-game,players}.full.test.ts")) await installRegistryTools();
+  if (!smoke && selectsPodTests("{registry,own-game,players}.full.test.ts")) installRegistryTools();
   if (!smoke && selectsPodTests("colyseus.full.test.ts")) installColyseus();
   if (!smoke && selectsPodTests("cgroup-v2.full.test.ts")) installKernel();
   process.env[EARLIER_RESULTS] = JSON.stringify(runVitest(vitestArgs("--project=!pods", "--passWithNoTests")));

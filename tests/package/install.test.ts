@@ -1,31 +1,27 @@
 /** Packs the project, installs it outside the checkout, and uses it through the CLI and the import. */
-import { spawnSync } from "node:child_process";
-import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { userPath } from "#local/user-path.ts";
-import { isNewEnough } from "#runtime/node-versions.mjs";
-import { PINNED, PLATFORM } from "#runtime/pinned-node.mjs";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { ROOT } from "#tests/process-harness/cluster.ts";
 import { killAll, processesOf } from "#tests/process-harness/processes.ts";
 import { Program } from "#tests/process-harness/program.ts";
-import { version } from "../../src/bin/wiring/version.ts";
 import { canUnshare, copySources, UNSHARE } from "./new-clone.ts";
 
 const home = mkdtempSync("/tmp/stadion-package-");
 const repository = join(home, "repository");
 const sources = { tarball: "", git: `git+file://${repository}` };
-/** The machine's own Node.js, which may be as old as 20, and the pinned one. */
-const NODES = [process.env.npm_node_execpath ?? process.execPath, process.execPath];
+/** The machine's own Node.js, instead of the clone's pinned one. */
+const NODE = process.env.npm_node_execpath ?? process.execPath;
 
-function launch(cwd: string, [file = "", ...args]: string[], node = NODES[0]!) {
-  const PATH = dirname(node) + delimiter + userPath(process.env.PATH ?? "");
+function launch(cwd: string, [file = "", ...args]: string[]) {
+  const PATH = dirname(NODE) + delimiter + userPath(process.env.PATH ?? "");
   return new Program(file, args, { cwd, env: { PATH, npm_config_audit: "false", npm_config_prefer_offline: "true" } });
 }
 
-async function output(cwd: string, command: string[], node?: string) {
-  const { code, out, err } = await launch(cwd, command, node).ended;
+async function output(cwd: string, command: string[]) {
+  const { code, out, err } = await launch(cwd, command).ended;
   expect(code, `${command.join(" ")}\n${out}${err}`).toBe(0);
   return out.trim();
 }
@@ -33,11 +29,11 @@ async function output(cwd: string, command: string[], node?: string) {
 const snapshot = (folder: string) =>
   Object.fromEntries(globSync("**", { cwd: folder }).map((file) => [file, statSync(join(folder, file)).mtimeMs]));
 
-async function playThroughCli(stadion: string[], cwd: string, node?: string) {
+async function playThroughCli(stadion: string[], cwd: string) {
   const command = [...stadion, "--data-dir", mkdtempSync(join(home, "data-"))];
-  await using cluster = launch(cwd, [...command, "start", "--api-port", "0"], node);
+  await using cluster = launch(cwd, [...command, "start", "--api-port", "0"]);
   await cluster.prints(/Ctrl-C stops it/);
-  const { status } = JSON.parse(await output(cwd, [...command, "allocate", "simple-game-server", "-o", "json"], node));
+  const { status } = JSON.parse(await output(cwd, [...command, "allocate", "simple-game-server", "-o", "json"]));
   expect(await askUdp({ address: status.address, port: status.ports[0].port }, "hello")).toBe("ACK: hello\n");
   cluster.ctrlC();
   expect((await cluster.ended).err).toContain("Stopped.");
@@ -92,7 +88,7 @@ function createProject(name: string) {
 }
 
 async function expectOwnNode(project: string, packageManager = ["npm"]) {
-  expect((await output(project, [...packageManager, "run", "which-node"])).split("\n")).toContain(NODES[0]);
+  expect((await output(project, [...packageManager, "run", "which-node"])).split("\n")).toContain(NODE);
   expect(readdirSync(join(project, "node_modules/.bin"))).toEqual(["stadion"]);
 }
 
@@ -113,12 +109,9 @@ describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
     await expectOwnNode(project);
     const installed = snapshot(join(project, "node_modules/stadion"));
     expect(Object.keys(installed).filter((file) => /\.test\.|(?<!\.d)\.ts$/.test(file))).toEqual([]);
-    // A running cluster starts its processes from this path after an upgrade too.
-    const node = join(project, "node_modules/stadion/build/node", PLATFORM, "node");
-    expect(await output(project, [node, "-p", "process.versions.node"])).toBe(PINNED?.version);
     expect(Object.keys(installed)).toContain("src/proto/allocation/allocation.proto");
     await playThroughCli(["npx", "--no", "--", "stadion"], project);
-    for (const node of NODES) expect(await output(project, [node, "play.mjs"], node)).toBe("ACK: hello");
+    expect(await output(project, ["node", "play.mjs"])).toBe("ACK: hello");
     await output(project, [
       join(ROOT, "node_modules/.bin/tsc"),
       ..."--noEmit --strict --module nodenext --target es2022 typed.mts".split(" "),
@@ -129,7 +122,7 @@ describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
   test("globally, it serves the CLI", { tags: "full" }, async () => {
     const prefix = join(home, `global-${source}`);
     await output(home, ["npm", "install", "--global", "--prefix", prefix, sources[source]]);
-    for (const node of NODES) await playThroughCli([join(prefix, "bin/stadion")], home, node);
+    await playThroughCli([join(prefix, "bin/stadion")], home);
   });
 });
 
@@ -146,6 +139,19 @@ describe("installed with --ignore-scripts", { tags: "full" }, () => {
     await output(project, ["npm", "ci", "--ignore-scripts"]);
     await expectOwnNode(project);
     await output(project, ["npm", "ls", "--all"]);
+  });
+
+  test("on an older Node.js, the import and the CLI name the version that they need", async () => {
+    const older = [
+      "node",
+      '--import=data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.1.0"})',
+    ];
+    const message = /needs Node\.js 26\.4 or later.* is 24\.1\.0/;
+    const cli = await launch(project, [...older, "node_modules/.bin/stadion", "start"]).ended;
+    expect(cli).toEqual({ code: 1, out: "", err: expect.stringMatching(message) });
+    const { err } = await launch(project, [...older, "play.mjs"]).ended;
+    expect(err).toMatch(message);
+    expect(err).toContain("code: 'NotRunning'");
   });
 
   test.skipIf(!canUnshare)("the import and the CLI need no network", async () => {
@@ -188,45 +194,3 @@ test.each([
     expect(await output(project, ["node", "play.mjs"])).toBe("ACK: hello");
   },
 );
-
-const isOldNode = !isNewEnough(String(spawnSync(NODES[0]!, ["-p", "process.versions.node"]).stdout));
-
-describe.runIf(isOldNode)("without a Node.js for this platform in the package", { tags: "full" }, () => {
-  const project = join(home, "download");
-  const stadion = join(project, "node_modules/.bin/stadion");
-  const withCache = (name: string) => ["env", `XDG_CACHE_HOME=${join(home, name)}`];
-  /** Makes every download fail at once. */
-  const offline = ["npm_config_offline=true", `npm_config_cache=${join(home, "empty-npm-cache")}`];
-  beforeAll(async () => {
-    await output(createProject("download"), ["npm", "install", sources.tarball]);
-    // The project has an old version of the same package, which must not be used.
-    const name = `node-${process.platform}-${process.arch}`;
-    const old = join(project, "node_modules", name);
-    mkdirSync(old);
-    renameSync(join(project, "node_modules/stadion/build/node", PLATFORM), join(old, "bin"));
-    writeFileSync(join(old, "package.json"), JSON.stringify({ name, version: "22.0.0" }));
-    writeFileSync(join(project, "package.json"), JSON.stringify({ devEngines: { packageManager: { name: "pnpm" } } }));
-  });
-
-  test("the CLI downloads it once, and then runs offline", async () => {
-    const first = await launch(project, [...withCache("cli-cache"), stadion, "--version"]).ended;
-    expect(first).toEqual({ code: 0, out: `${version}\n`, err: expect.stringMatching(/^Downloading Node.js 26.*\n$/) });
-    await playThroughCli([...withCache("cli-cache"), ...offline, stadion], project);
-  });
-
-  test("start() downloads it without printing anything", async () => {
-    const result = await launch(project, [...withCache("library-cache"), "node", "play.mjs"]).ended;
-    expect(result).toEqual({ code: 0, out: "ACK: hello\n\n", err: "" });
-    expect(globSync("library-cache/stadion/*/*", { cwd: home })).toHaveLength(1);
-  });
-
-  test("a failed download is reported with npm's reason", async () => {
-    const environment = [...withCache("failed-cache"), ...offline];
-    const message = /needs Node.js 26.4 or later.*ENOTCACHED/s;
-    const cli = await launch(project, [...environment, stadion, "start"]).ended;
-    expect(cli).toEqual({ code: 1, out: "", err: expect.stringMatching(message) });
-    const { err } = await launch(project, [...environment, "node", "play.mjs"]).ended;
-    expect(err).toMatch(message);
-    expect(err).toContain("code: 'NotRunning'");
-  });
-});

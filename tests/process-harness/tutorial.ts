@@ -77,7 +77,7 @@ export interface ShellOptions {
 }
 
 /** Runs the same programs as npx, which would add about a second to each step. The CLI's own tests use the real one. */
-const NPX = 'npx() { [ "$1" != stadion ] || { shift; set -- node tools/stadion.mjs "$@"; }; node_modules/.bin/"$@"; }';
+const NPX = 'npx() { [ "$1" = stadion ] && shift && node_modules/.bin/node tools/stadion.mjs "$@"; }';
 
 /** A reader is slower than a test, so commands that only look are repeated until the cluster has caught up. */
 const READS_ONLY = /^(npx stadion|kubectl) (get|why) /;

@@ -85,8 +85,8 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
     // Every server of a game without an SDK keeps this source in memory.
     build({ ...common, entryPoints: { wrap }, minifyWhitespace: true, lineLimit: 160 }),
     ...sdkServerBuilds(sdkServer).map((options) => build({ ...common, ...options, metafile: true, write: false })),
-    // The library runs on the caller's Node.js.
-    build({ ...common, entryPoints: ["src/index.ts"], target: "node20", banner: {}, plugins: [] }),
+    // The library has only ES imports, because the caller's tools may load or bundle it.
+    build({ ...common, entryPoints: ["src/index.ts"], banner: {}, plugins: [] }),
     build({ ...common, ...DASHBOARD_BUILD }),
   ]).finally(stop);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);

@@ -3,11 +3,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { findPinnedNode, PINNED } from "#runtime/pinned-node.mjs";
 import packageJson from "../../package.json" with { type: "json" };
 import { bundle } from "../build/bundle.ts";
 import { writeCodeCache } from "../build/sidecar/code-cache.ts";
 import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../build/sidecar/command.ts";
+import { installedNode, PINNED } from "../pinned-node.ts";
 import { createLayer, type Files, type Image } from "./archive.ts";
 import { debianLicenses, isSharedLibrary } from "./debian.ts";
 import { ROOT } from "./programs.ts";
@@ -52,11 +52,7 @@ interface ImageNode {
 
 /** The pinned Node.js, whichever one runs the build. On a platform that has no pin, the running one. */
 export function imageNode(): ImageNode {
-  const file = PINNED === undefined ? process.execPath : findPinnedNode();
-  if (file === undefined)
-    throw new Error(
-      `The images need Node.js ${PINNED?.version}, from the package ${PINNED?.name}. Run: npm ci --include=dev --include=optional`,
-    );
+  const file = PINNED === undefined ? process.execPath : installedNode(PINNED);
   const facts = "JSON.stringify({ version: process.versions.node, rootCertificates: tls.rootCertificates })";
   return { file, ...JSON.parse(execFileSync(file, ["--print", facts], { encoding: "utf8" })) };
 }

@@ -9,7 +9,7 @@ import { setDefaultRegistry } from "../images/chart.ts";
 import { buildImages } from "../images/images.ts";
 import { GO, RUNNER_SOURCE } from "../images/runner.ts";
 import { tool } from "../kubernetes-tools.ts";
-import { bundledComponents, packedComponents, readTar, runtimeComponents, sbom } from "./sbom.ts";
+import { bundledComponents, readTar, runtimeComponents, sbom } from "./sbom.ts";
 
 export interface Release {
   readonly version: string;
@@ -41,7 +41,7 @@ const DOTNET_SDK: Toolchain = { name: "the .NET 8 SDK", probe: [DOTNET, "--versi
 const PYTHON: Toolchain = { name: "Python 3 with venv", probe: ["python3", "-c", "import ensurepip, venv"] };
 
 export const PARTS: Readonly<Record<string, Part>> = {
-  npm: { needs: [NPM], includesNode: true, build: packNpm },
+  npm: { needs: [NPM], build: packNpm },
   chart: { needs: [GIT, { name: "Helm 3 or 4", probe: [HELM, "version"] }], build: packChart },
   images: {
     needs: [
@@ -70,8 +70,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
 async function packNpm({ version, output, workspace }: Release): Promise<void> {
   await workspace.run(["npm", "pack", "--ignore-scripts=false", "--pack-destination", output], { cwd: ROOT });
   const files = await readTar(readFileSync(join(output, `stadion-${version}.tgz`)));
-  const components = [...bundledComponents(files), ...packedComponents(files)];
-  const document = sbom({ type: "application", name: "stadion", version }, components);
+  const document = sbom({ type: "application", name: "stadion", version }, bundledComponents(files));
   writeFileSync(join(output, `stadion-${version}.cdx.json`), document);
 }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { LICENSES_FILE, thirdPartyLicenses } from "../build/licenses.ts";
 import { createLayer } from "../images/archive.ts";
-import { bundledComponents, packedComponents, readTar } from "./sbom.ts";
+import { bundledComponents, readTar } from "./sbom.ts";
 
 test("the SBOM lists each bundled version of a package once, and no package that is only installed", async () => {
   const root = mkdtempSync(join(tmpdir(), "stadion-sbom-"));
@@ -36,10 +36,4 @@ test("the SBOM lists each bundled version of a package once, and no package that
 
 test("an archive without license notices is an error instead of an empty SBOM", () => {
   expect(() => bundledComponents(new Map())).toThrow(`has no ${LICENSES_FILE}`);
-});
-
-test("the SBOM lists a packed Node.js binary, so that scanners match its advisories", () => {
-  const texts = { "package.json": "{}", "build/node/linux-x64/node": "", "build/node/linux-x64/version": "26.1.0\n" };
-  const files = new Map(Object.entries(texts).map(([path, text]) => [`package/${path}`, Buffer.from(text)]));
-  expect(packedComponents(files).map(({ purl }) => purl)).toEqual(["pkg:generic/node@26.1.0"]);
 });

@@ -53,13 +53,6 @@ export function bundledComponents(files: Files): Component[] {
   return [...new Map(components.map((component) => [component.purl, component])).values()];
 }
 
-/** The Node.js binary that the npm package holds for one platform. */
-export function packedComponents(files: Files): Component[] {
-  return [...files]
-    .filter(([path]) => /\/build\/node\/[^/]+\/version$/.test(path))
-    .map(([, version]) => nodeComponent(version.toString().trim()));
-}
-
 function npmComponent(name: string, version: string, license?: string): Component {
   const purl = `pkg:npm/${name.replace("@", "%40")}@${version}`;
   return { type: "library", name, version, purl, ...(license && { licenses: [{ expression: license }] }) };

@@ -1,4 +1,4 @@
-/** Reads the processes of one game. The wrapper imports this folder, so it uses only APIs of Node.js 20. */
+/** Reads the processes of one game. */
 import { spawnSync } from "node:child_process";
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { constants } from "node:os";

@@ -93,7 +93,7 @@ async function pushBaseImage(): Promise<void> {
 
 describe.runIf([OPENTTD, TEEWORLDS].every(existsSync))("a game's own image", () => {
   beforeAll(async () => {
-    await installRegistryTools();
+    installRegistryTools();
     await cluster.reset();
     user = await startWorkstation(cluster.sandbox, stack);
     // `init` copies the bundled wrapper.

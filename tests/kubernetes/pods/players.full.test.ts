@@ -25,7 +25,7 @@ const cli = (flags: readonly string[]) => (command: string) => run([...STADION, 
 
 describe.runIf(hasOpenarena).concurrent("a match survives a map change, ends when empty and fails when frozen", () => {
   beforeAll(async () => {
-    await installRegistryTools();
+    installRegistryTools();
     await cluster.reset();
     user = await startWorkstation(cluster.sandbox, stack);
     // `init` copies the bundled wrapper.

@@ -67,7 +67,7 @@ async function expectBothPlatforms(tag: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  await installRegistryTools();
+  installRegistryTools();
   await cluster.reset();
   await cluster.kubectl("delete", "namespace", SYSTEM, "--ignore-not-found");
   user = await startWorkstation(cluster.sandbox, stack);

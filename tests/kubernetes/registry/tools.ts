@@ -4,15 +4,15 @@ import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { downloadNode, NODE_PACKAGES } from "#runtime/node-package.mjs";
 import { ROOT } from "#tests/conformance/workspace.ts";
 import { CACHE, compileGo, createEnvironment } from "../../../tools/kubernetes-tools.ts";
+import { readPins } from "../../../tools/pinned-node.ts";
 
 const DOCKER = ["docker-cli=29.5.2", "docker-buildx=0.34.1"];
 const PODMAN = ["podman=5.8.2"];
 const BUILDKIT = { module: "github.com/moby/buildkit", version: "0.30.0" };
-const NODE_ARM64 = NODE_PACKAGES["linux-arm64"];
-const NPM = "npm@11.19.1";
+const NODE_ARM64 = readPins()["linux-arm64"];
+const NPM = "npm@11.21.3";
 /** They are unpacked rather than installed, because they would start a service and register emulators for the whole machine. */
 const DEBIAN = [
   "docker-registry",
@@ -34,7 +34,7 @@ export const FOLDERS = {
 } as const;
 
 /** The first call downloads packages, so it must run outside the cluster's network. */
-export async function installRegistryTools(): Promise<void> {
+export function installRegistryTools(): void {
   if (!existsSync(join(FOLDERS.docker, "bin", "docker"))) createEnvironment(FOLDERS.docker, DOCKER);
   if (!existsSync(join(FOLDERS.podman, "bin", "podman"))) createEnvironment(FOLDERS.podman, PODMAN);
   fill(FOLDERS.debian, (run, folder) => {
@@ -49,9 +49,12 @@ export async function installRegistryTools(): Promise<void> {
     run(process.execPath, "package/bin/npm-cli.js", "ci", "--ignore-scripts", "--prefix=project", "--cache=cache");
     rmSync(join(folder, "project"), { recursive: true });
   });
-  const node = join(FOLDERS.nodeArm64, "node");
   assert(NODE_ARM64, "No Node.js is pinned for linux-arm64");
-  if (!existsSync(node)) await downloadNode(NODE_ARM64, node);
+  const { name, version } = NODE_ARM64;
+  fill(FOLDERS.nodeArm64, (run) => {
+    run("npm", "pack", `${name}@${version}`, "--loglevel=error");
+    run("tar", "--extract", `--file=${name}-${version}.tgz`, "--strip-components=2", "package/bin/node");
+  });
   mkdirSync(FOLDERS.buildkit, { recursive: true });
   compileGo(join(FOLDERS.buildkit, "buildkitd"), { ...BUILDKIT, main: `${BUILDKIT.module}/cmd/buildkitd` });
 }
