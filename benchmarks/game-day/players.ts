@@ -59,7 +59,7 @@ export class Players {
   /** Resolves when the party has finished a match, or has given up. */
   async play(party: Party): Promise<void> {
     let search = this.#beginSearch(party);
-    for (let lost: string | undefined; clock.monotonic() - search.startedAt < GIVE_UP_MS; ) {
+    for (let lost: string | undefined; clock.monotonic() - search.startedAt < GIVE_UP_MS;) {
       const server = await this.#caller.allocate(party, lost).catch((error) => void search.problems.push(`${error}`));
       if (!server) return;
       const { eu, us } = this.#regions;

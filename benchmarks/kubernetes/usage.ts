@@ -61,7 +61,7 @@ export function usageSince(before: Usage, after: Usage): Usage {
 /** Waits until the programs have made no request for two seconds, and returns the totals. */
 export async function settledUsage(installation: Installation): Promise<Usage> {
   const deadline = performance.now() + SETTLE_TIMEOUT_MS;
-  for (let before = await readUsage(installation); ; ) {
+  for (let before = await readUsage(installation); ;) {
     await sleep(QUIET_MS);
     const after = await readUsage(installation);
     if (total(after.requests) === total(before.requests)) return after;

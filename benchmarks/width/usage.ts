@@ -52,7 +52,7 @@ const busyMs = (pid: number): number =>
 /** Waits until the processes are nearly idle, or for ten seconds. */
 export async function settle(pids: readonly number[]): Promise<void> {
   const total = (): number => pids.reduce((sum, pid) => sum + busyMs(pid), 0);
-  for (const end = performance.now() + MAX_SETTLE_MS; performance.now() < end; ) {
+  for (const end = performance.now() + MAX_SETTLE_MS; performance.now() < end;) {
     const before = total();
     await sleep(IDLE_WINDOW_MS);
     if (Math.abs(total() - before) < IDLE_SHARE * IDLE_WINDOW_MS) return;

@@ -12,8 +12,7 @@ export interface Failed {
 }
 
 export type Outcome<Response = GameServerAllocation> =
-  | { readonly type: "allocated"; readonly response: Response }
-  | Failed;
+  { readonly type: "allocated"; readonly response: Response } | Failed;
 
 /** Allocates in `metadata.namespace`. Never rejects. */
 export type Allocate = (request: GameServerAllocation, call: Call) => Promise<Outcome>;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import * as simulation from "#tests/fault-simulation/judge/judge.ts";
 import { type History, judge, type Observation, storyOf } from "./judge.ts";
@@ -36,9 +36,9 @@ const histories = fc.tuple(fc.array(visit, { maxLength: 16, size: "max" }), fc.n
       .slice(dropped),
 );
 
-test("a check finds the same violations as the simulation's judge, and tells the same stories", () => {
+test("a check finds the same violations as the simulation's judge, and tells the same stories", async () => {
   const broken = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(histories, (history) => {
       const violations = judge(history);
       expect(violations).toEqual(simulation.judge(history));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { printable } from "#api/meta/printable.ts";
@@ -96,7 +96,7 @@ test("JSON and YAML are printable, and parse to the same values", async () => {
   const unit = fc.constantFrom(..."a :#'\"\\\n\t\r\x00\x1b\x7f\x85\x9b\u2028\u202e\u2066\u200fש🎮", "\x1b[31m");
   const text = fc.string({ unit, maxLength: 60, size: "max" });
   await fc.assert(
-    fc.asyncProperty(text, text, async (key, member) => {
+    fc.property(text, text, async (key, member) => {
       const value = { [key]: [member] };
       const [json, yaml] = [await formatted(value, "json"), await formatted(value, "yaml")];
       expect([printable(json), printable(yaml)]).toEqual([json, yaml]);

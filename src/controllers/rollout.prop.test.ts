@@ -3,7 +3,7 @@
  * partial writes and lagging statuses. A failure prints its seed and path.
  * @module-tag slow
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ModelFleet, type ModelOptions } from "./testing/rollout-fixture.ts";
 
@@ -69,8 +69,8 @@ function take(model: ModelFleet, step: Step): void {
 /** Shrinking such scenarios takes minutes and makes them little shorter. */
 const runs = { numRuns: 250, endOnFailure: true };
 
-test("after any history, a fleet converges to its replicas and template in bounded rounds without a violation", () => {
-  fc.assert(
+test("after any history, a fleet converges to its replicas and template in bounded rounds without a violation", async () => {
+  await fc.assert(
     fc.property(options, fc.array(step, { maxLength: 80, size: "max" }), (chosen, steps) => {
       const model = new ModelFleet(chosen);
       for (const each of steps) take(model, each);
@@ -84,8 +84,8 @@ test("after any history, a fleet converges to its replicas and template in bound
   );
 });
 
-test("a converged fleet causes no writes", () => {
-  fc.assert(
+test("a converged fleet causes no writes", async () => {
+  await fc.assert(
     fc.property(options, fc.array(step, { maxLength: 40, size: "max" }), (chosen, steps) => {
       const model = new ModelFleet(chosen);
       for (const each of steps) take(model, each);
@@ -103,13 +103,13 @@ const controllerStep: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ type: fc.constantFrom("status" as const, "ready" as const), which }),
 );
 
-test("a rolling update respects maxSurge and maxUnavailable; a second template change makes at most one more server unavailable", () => {
+test("a rolling update respects maxSurge and maxUnavailable; a second template change makes at most one more server unavailable", async () => {
   const scenarios = fc.tuple(
     options,
     fc.array(fc.tuple(which, controllerStep), { maxLength: 200, size: "max" }),
     fc.array(version, { maxLength: 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(scenarios, ([chosen, steps, versions]) => {
       const model = new ModelFleet({ ...chosen, type: "RollingUpdate" });
       for (let rounds = 0; rounds < 20; rounds++) model.round();

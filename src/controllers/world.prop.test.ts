@@ -4,13 +4,13 @@
  * @module-tag slow
  */
 import { env } from "node:process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { runScenario, scenarios, soakScenario } from "#tests/controller-harness/scenario.ts";
 
 test("invariants hold in every scenario, and every fleet converges to its spec", async () => {
   await fc.assert(
-    fc.asyncProperty(scenarios(1, 25), async (scenario) => void (await runScenario(scenario))),
+    fc.property(scenarios(1, 25), async (scenario) => void (await runScenario(scenario))),
     {
       numRuns: Number(env.WORLD_RUNS ?? 60),
       ...(env.WORLD_SEED !== undefined && { seed: Number(env.WORLD_SEED) }),
@@ -20,6 +20,6 @@ test("invariants hold in every scenario, and every fleet converges to its spec",
 }, 3_600_000);
 
 test("a seed of the soak determines its whole run", { tags: "full" }, async () => {
-  const scenario = { ...soakScenario(806145781), faultRate: 0.4 };
+  const scenario = { ...(await soakScenario(806145781)), faultRate: 0.4 };
   expect(await runScenario(scenario)).toEqual(await runScenario(scenario));
 });

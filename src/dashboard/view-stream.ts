@@ -46,7 +46,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     historyOf: (fleet) => watch(CONTROLLER_REVISIONS, { labelSelector: fleet ? revisionSelector(fleet) : FLEET_LABEL }),
   };
 
-  for (let sent = ""; !signal.aborted; ) {
+  for (let sent = ""; !signal.aborted;) {
     const { restricted } = caches;
     const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
     const cache = caches.for(namespace);

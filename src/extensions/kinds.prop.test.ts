@@ -3,7 +3,7 @@
  * validation.
  * @module-tag slow
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { defaultFleet, defaultGameServer } from "#api/agones/defaults.ts";
@@ -141,7 +141,7 @@ describe.each(kindCases.map((way) => [way.type.kind, way] as const))("%s", (_, w
   test("a valid object is unchanged by a second write, and by decoding, defaulting and encoding", async () => {
     let valid = 0;
     await fc.assert(
-      fc.asyncProperty(objects, async (given) => {
+      fc.property(objects, async (given) => {
         const outcome = await write(given);
         if (!("stored" in outcome)) return;
         valid++;
@@ -159,7 +159,7 @@ describe.each(kindCases.map((way) => [way.type.kind, way] as const))("%s", (_, w
 
   test("a mutated object is either still valid or rejected with field paths that exist in the object", async () => {
     await fc.assert(
-      fc.asyncProperty(objects, fc.array(change, { minLength: 1, maxLength: 3 }), async (given, changes) => {
+      fc.property(objects, fc.array(change, { minLength: 1, maxLength: 3 }), async (given, changes) => {
         const spec = changes.reduce<JsonValue>((value, each) => changed(value, each), given.spec ?? {});
         const outcome = await write({ ...given, spec });
         if ("error" in outcome) expect(outcome.error).toMatch(/^error unmarshalling/);

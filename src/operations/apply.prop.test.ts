@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { deepEqual } from "#api/meta/equality.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
@@ -24,16 +24,16 @@ const holds = (found: JsonValue | undefined, wanted: JsonValue): boolean =>
       Object.keys(wanted).every((key) => Object.hasOwn(found, key) && holds(found[key], wanted[key] as JsonValue))
     : deepEqual(found, wanted);
 
-test("the patched object contains every desired field", () => {
-  fc.assert(
+test("the patched object contains every desired field", async () => {
+  await fc.assert(
     fc.property(object, object, object, (last, wanted, stored) => {
       expect(holds(applyMergePatch(stored, threeWayPatch(last, wanted, stored)), wanted)).toBe(true);
     }),
   );
 });
 
-test("removes fields that only the last apply set, and keeps fields that were never applied", () => {
-  fc.assert(
+test("removes fields that only the last apply set, and keeps fields that were never applied", async () => {
+  await fc.assert(
     fc.property(object, object, object, (last, wanted, stored) => {
       const result = applyMergePatch(stored, threeWayPatch(last, wanted, stored)) as JsonObject;
       for (const key of Object.keys(stored)) {
@@ -45,8 +45,8 @@ test("removes fields that only the last apply set, and keeps fields that were ne
   );
 });
 
-test("a second identical apply produces no patch", () => {
-  fc.assert(
+test("a second identical apply produces no patch", async () => {
+  await fc.assert(
     fc.property(object, object, object, (last, wanted, stored) => {
       const result = applyMergePatch(stored, threeWayPatch(last, wanted, stored)) as JsonObject;
       expect(threeWayPatch(wanted, wanted, result)).toEqual({});

@@ -63,7 +63,7 @@ export async function newerFile(
 ): Promise<string | undefined> {
   const skips = new Set(skipped.map((path) => path && resolve(path)));
   let folders = [root];
-  for (let left = MAX_SEARCHED_FILES; folders.length > 0 && left > 0; ) {
+  for (let left = MAX_SEARCHED_FILES; folders.length > 0 && left > 0;) {
     const lists = await Promise.all(folders.map((folder) => readdir(folder, { withFileTypes: true }).catch(() => [])));
     const entries = lists
       .flat()

@@ -54,7 +54,7 @@ export class Score {
     this.#starting += seconds * fleet.starting;
     this.#nodes += seconds * fleet.nodes;
     this.#peak = Math.max(this.#peak, fleet.allocated + fleet.ready + fleet.starting);
-    for (let [from, left] = [date, seconds]; left > 1e-6; ) {
+    for (let [from, left] = [date, seconds]; left > 1e-6;) {
       const period = this.#periodAt(from);
       const periodMs = this.#periodMs;
       const end = this.#origin + (Math.floor((from - this.#origin) / periodMs) + 1) * periodMs;

@@ -35,8 +35,7 @@ import { ReadFirst } from "./writes/read-first.ts";
 import { UnheardAllocations } from "./writes/unheard-allocations.ts";
 
 type CountsDecision =
-  | { readonly change?: CountsChange; readonly roster?: ReadonlySet<string> }
-  | { readonly refused: string };
+  { readonly change?: CountsChange; readonly roster?: ReadonlySet<string> } | { readonly refused: string };
 
 interface Counted {
   readonly gameServer: GameServer;

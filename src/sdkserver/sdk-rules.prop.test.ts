@@ -1,5 +1,5 @@
 /** A failure prints its shortest scenario. Try more scenarios with `RULES_RUNS=…`, and others with `STADION_SEED=…`. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import { RULES_TRIAL } from "./testing/sdk-rules-scenario.ts";
 

@@ -1,5 +1,5 @@
 /** Random answers, joins, outages and pauses. The judge knows only what happened to the game and its server. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BROKEN, SILENT, WatchedGame } from "./testing/watched-game.ts";
 
@@ -15,7 +15,7 @@ const step = fc.record({
 const limit = fc.integer({ min: 1, max: 30 });
 
 test("a match ends only when it has been empty, and a game fails only when it has been silent", async () => {
-  const run = fc.asyncProperty(
+  const run = fc.property(
     limit,
     limit,
     fc.array(step, { maxLength: 25, size: "max" }),

@@ -1,6 +1,6 @@
 /** Game servers in every condition, whose games, allocators and sets keep acting between the API calls of a command. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { GAMESERVER_STATES, type GameServer, type GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";

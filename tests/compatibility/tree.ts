@@ -54,6 +54,18 @@ export function whyUnloadable(tree: string, file: string): string | undefined {
   }
 }
 
+/** The release's tests get its own fast-check, because another major version has another API and generates other cases. */
+export function useReleasedFastCheck(checkout: string, commit: string, tree: string): void {
+  const manifest = execFileSync("git", ["show", `${commit}:package.json`], { cwd: checkout, encoding: "utf8" });
+  const prefix = join(tree, "..", "libraries");
+  const spec = `fast-check@${JSON.parse(manifest).devDependencies["fast-check"]}`;
+  execFileSync("npm", ["install", "--prefix", prefix, "--no-audit", "--no-fund", spec]);
+  for (const folder of ["src", "tests", "tools"]) {
+    mkdirSync(join(tree, folder, "node_modules"));
+    symlinkSync(join(prefix, "node_modules", "fast-check"), join(tree, folder, "node_modules", "fast-check"));
+  }
+}
+
 /** Returns the tree's path. It includes uncommitted changes, and nothing from an earlier run or build. */
 export function buildTree(checkout: string, commit: string, part: Part): string {
   const tree = join(checkout, "build", "compatibility", part);

@@ -45,7 +45,7 @@ export async function openMatchEnds(spec: Partial<GameServer["spec"]> = {}, opti
     void Promise.allSettled([promise]).then(() => {
       isSettled = true;
     });
-    for (await clock.advance(0); !isSettled; ) await clock.advance(10);
+    for (await clock.advance(0); !isSettled;) await clock.advance(10);
     return promise;
   };
 

@@ -1,5 +1,5 @@
 /** Generates a fleet and the things that happen to it, for `release-scenario.ts`. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RolloutRequest } from "#rules/fleet/rollout.ts";
 
 export type Step =

@@ -1,5 +1,5 @@
 /** Random fleet scenarios, with actions by users, games and nodes over a faulty network. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -106,8 +106,8 @@ export const scenarios = (shortest: number, longest: number): fc.Arbitrary<Scena
   });
 
 /** The long scenario that the soak runs for a seed. */
-export function soakScenario(seed: number): Scenario {
-  const [scenario] = fc.sample(scenarios(100, 200), { seed, numRuns: 1 });
+export async function soakScenario(seed: number): Promise<Scenario> {
+  const [scenario] = await fc.sample(scenarios(100, 200), { seed, numRuns: 1 });
   if (!scenario) throw new Error("could not generate a scenario");
   return scenario;
 }

@@ -112,7 +112,7 @@ export class Timeline extends Dice {
     const [first, last] = [timers[0], timers.pop()];
     if (!first || !last) throw new Error("the simulation is deadlocked: no timer is pending");
     if (first === last) return first;
-    for (let index = 0; ; ) {
+    for (let index = 0; ;) {
       const left = 2 * index + 1;
       const child = isEarlier(timers[left + 1], timers[left]) ? left + 1 : left;
       const moves = isEarlier(timers[child], last);

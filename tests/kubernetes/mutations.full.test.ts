@@ -1,5 +1,5 @@
 /** Both servers report the same errors for randomly mutated manifests. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { inNamespaceOfBoth } from "./agreement/agree.ts";
@@ -92,7 +92,7 @@ async function expectAgreement(
 test("both servers respond identically to a randomly mutated create", { timeout: 600_000 }, async () => {
   const { both, namespace } = await inNamespaceOfBoth();
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...stored), damages, async (object, applied) => {
+    fc.property(fc.constantFrom(...stored), damages, async (object, applied) => {
       const path = `${objectPath(object, namespace)}?dryRun=All`;
       await expectAgreement(both, (server) => server.call("POST", path, damaged(object, applied)), applied);
     }),
@@ -106,7 +106,7 @@ test("both servers respond identically to a randomly mutated update", { timeout:
   for (const object of named)
     for (const server of both) await server.call("POST", objectPath(object, namespace), object);
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...named), damages, async (object, applied) => {
+    fc.property(fc.constantFrom(...named), damages, async (object, applied) => {
       const path = `${objectPath(object, namespace)}/${(object.metadata as JsonObject).name}`;
       const replace = async (server: ApiServer): Promise<ApiResponse> => {
         const current = (await server.call("GET", path)).body as JsonObject;

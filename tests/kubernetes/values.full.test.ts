@@ -1,5 +1,5 @@
 /** Both servers parse random quantities, times, selectors, percentages, names and numbers identically. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { inNamespaceOfBoth } from "./agreement/agree.ts";
@@ -72,7 +72,7 @@ async function expectAgreement<T>(
 ): Promise<void> {
   const { both, namespace } = await inNamespaceOfBoth();
   await fc.assert(
-    fc.asyncProperty(inputs, async (input) => {
+    fc.property(inputs, async (input) => {
       for (const body of requests(input)) {
         const { found } = await answersOf(both, (server) =>
           server.call("POST", `${objectPath(body, namespace)}?dryRun=All`, body),
@@ -153,7 +153,7 @@ test("both servers respond identically to random label and field selectors", { t
     fieldSelectors.map((selector) => `fieldSelector=${encodeURIComponent(selector)}`),
   );
   await fc.assert(
-    fc.asyncProperty(queries, async (query) => {
+    fc.property(queries, async (query) => {
       const { found } = await answersOf(both, (server) => server.call("GET", `${path}/gameservers?${query}`));
       expect(found, decodeURIComponent(query)).toEqual([]);
     }),

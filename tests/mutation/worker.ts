@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import { pathToFileURL } from "node:url";
 import { BroadcastChannel } from "node:worker_threads";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, type RunnerTask, type RunnerTestCase, TestRunner, test } from "vitest";
 import { CHANNEL, type Request, type Result, type TestResult } from "./protocol.ts";
 

@@ -17,7 +17,7 @@ export async function busySocket(path: string): Promise<void> {
     await worker.terminate();
   });
   await once(worker, "message");
-  for (let isRefused = false; !isRefused; ) {
+  for (let isRefused = false; !isRefused;) {
     const socket = connect(path);
     waiting.push(socket);
     isRefused = await new Promise((done) => socket.once("connect", () => done(false)).on("error", () => done(true)));

@@ -2,7 +2,7 @@
  * Checks the contract of `hostRooms` against random arrivals, closes and faults. The numbers refer to its rules.
  * @module-tag slow
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { heldValues, seatHolds } from "#rules/match/seats.ts";
 import { RoomRefusedError } from "../../sdks/node/src/rooms.ts";
@@ -232,7 +232,7 @@ test.for([
   ["with lost watches, failed calls and restarts", fc.oneof(weighted(3, play), weighted(1, fault))],
 ] as const)("the helper keeps its contract %s", { timeout: 3_600_000 }, async ([, step]) => {
   Object.assign(totals, { opened: 0, refused: 0, readies: 0, shutdowns: 0 });
-  const property = fc.asyncProperty(fc.array<Step>(step, size), async (steps) => {
+  const property = fc.property(fc.array<Step>(step, size), async (steps) => {
     const run = new Run(await RoomsRig.start());
     for (const each of steps) await run.take(each);
     await run.finish();

@@ -14,7 +14,7 @@ const first = Number(values.seed ?? Date.now() % 1_000_000_000);
 const total = { passed: 0, failed: 0, steps: 0, faults: 0 };
 
 for (let seed = first, next = wanted / 20; total.steps < wanted && total.failed < MAX_FAILURES; seed++) {
-  const scenario = soakScenario(seed);
+  const scenario = await soakScenario(seed);
   try {
     const { steps, calls, faults } = await runScenario(scenario);
     total.passed++;

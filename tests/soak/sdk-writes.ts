@@ -3,7 +3,7 @@
  * 100,000) of random calls, restarts and faults. A failure prints the shortest scenario; the same flags reproduce it.
  */
 import { parseArgs } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { JOURNAL_TRIALS } from "#sdkserver/testing/change-journal-model.ts";
 import { WRITER_TRIALS } from "#sdkserver/testing/change-writer-model.ts";
 import { COUNTS_TRIALS } from "#sdkserver/testing/counts-model.ts";
@@ -22,10 +22,10 @@ let completed = 0;
 for (let seed = first; completed < wanted; seed++) {
   const numRuns = Math.min(SLICE, wanted - completed);
   for (const { invariant, property } of trials) {
-    const details = await fc.check(property, { seed, numRuns });
-    if (!details.failed) continue;
-    console.error(`"${invariant}" does not hold:\n${await fc.asyncDefaultReportMessage(details)}`);
-    process.exitCode = 1;
+    await fc.assert(property, { seed, numRuns }).catch((error) => {
+      console.error(`"${invariant}" does not hold:`, error);
+      process.exitCode = 1;
+    });
   }
   if (process.exitCode) break;
   completed += numRuns;

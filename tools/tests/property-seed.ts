@@ -1,5 +1,5 @@
 /** Property tests generate the same cases on every run. Set `STADION_SEED` to try others; the soaks choose random seeds. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const DEFAULT_SEED = 1_729;
 

@@ -78,7 +78,7 @@ export function runVitest(
       "node_modules/vitest/vitest.mjs",
       "run",
       "--reporter=default",
-      "--reporter=./tools/tests/progress.ts",
+      `--reporter=${fileURLToPath(import.meta.resolve("./progress.ts"))}`,
       "--reporter=json",
       `--outputFile.json=${report}`,
       `--reporter=${fileURLToPath(import.meta.resolve("./uncaught-errors.ts"))}`,

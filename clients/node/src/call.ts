@@ -279,7 +279,7 @@ export class Call {
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
     const { isDryRun, isWorld, confirms, replaces, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };
-    for (let hasRepeated = false; ; ) {
+    for (let hasRepeated = false; ;) {
       const { hasKeys } = endpoint;
       const waitSeconds = this.#waitSeconds(endpoint);
       const waitMs = waitSeconds * 1000;

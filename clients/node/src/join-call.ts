@@ -84,7 +84,7 @@ class JoinCall {
     const { timeoutMs, signal } = this.#context;
     const isLastChance = round > 0 && this.#state.candidates().length === 1;
     let limitMs = isLastChance ? this.#remainingMs : Math.min(this.#remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
-    for (let hasRepeated = false; ; ) {
+    for (let hasRepeated = false; ;) {
       const started = performance.now();
       const outcome = await ask(endpoint, this.#question, limitMs, signal);
       const elapsedMs = performance.now() - started;

@@ -12,7 +12,7 @@ export async function waitForStop(
   signal: AbortSignal | undefined,
 ): Promise<Match> {
   // A match that was found once is named by that result, because its ID can start another.
-  for (let last: Match | undefined; ; ) {
+  for (let last: Match | undefined; ;) {
     const asked = last ?? named;
     let match: Match;
     try {

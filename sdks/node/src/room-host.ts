@@ -69,10 +69,7 @@ export class RoomHost<Room> {
   /** When `drain` stops waiting for its label to be stored. */
   #labelDeadline = Number.POSITIVE_INFINITY;
   #stopWatch = (): void => {};
-  #onShutDown = (): void => {};
-  readonly #shutDown = new Promise<void>((resolve) => {
-    this.#onShutDown = resolve;
-  });
+  readonly #shutDown = Promise.withResolvers<void>();
 
   constructor(sdk: RoomsSdk, settings: RoomSettings, clock: Clock) {
     this.#sdk = sdk;
@@ -121,7 +118,7 @@ export class RoomHost<Room> {
       this.#labelDeadline = this.#clock.monotonic() + this.#settings.waitMs;
       this.#markClosing();
     }
-    return this.#shutDown;
+    return this.#shutDown.promise;
   }
 
   async #admit(id: string, create: () => Room | Promise<Room>): Promise<Room> {
@@ -239,7 +236,7 @@ export class RoomHost<Room> {
     await this.#sdk.shutdown();
     this.#phase = "shutDown";
     this.#stopWatch();
-    this.#onShutDown();
+    this.#shutDown.resolve();
   }
 
   /** Makes up for a lost watch, and repeats the calls that have failed. */

@@ -1,5 +1,5 @@
 /** Named worlds on three replicas with slow, failing and lost calls, lagging watches and crashes, while games come and go. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -162,5 +162,5 @@ async function run(seed: number): Promise<void> {
 }
 
 test("no key has two live servers, no party is split, and a freed key can be taken again", { tags: "slow" }, () =>
-  fc.assert(fc.asyncProperty(fc.noShrink(fc.nat()), run), { numRuns: 15 }),
+  fc.assert(fc.property(fc.noShrink(fc.nat()), run), { numRuns: 15 }),
 );

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -15,7 +15,7 @@ const read = fc.record({
 
 test("a read gives the API server's latest response, which is over a second old only during an outage", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(read, { minLength: 5 }), async (reads) => {
+    fc.property(fc.array(read, { minLength: 5 }), async (reads) => {
       const clock = new FakeClock();
       let respond: () => readonly string[];
       const client = { list: async () => ({ items: respond() }) } as unknown as Reader;

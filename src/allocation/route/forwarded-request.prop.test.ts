@@ -1,7 +1,7 @@
 /** A forwarded request means the same to every receiver. One that lacks a field may find fewer servers, but never a wrong one. */
 import { type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { type ReflectList, type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -192,7 +192,7 @@ const meaningOf = ({ multiClusterSetting: _, required: _r, preferred: _p, ...spe
 
 test("Stadion gets the request and the facts of its call, directly and through its processor", async () => {
   await fc.assert(
-    fc.asyncProperty(requests, visits, async (asked, plan) => {
+    fc.property(requests, visits, async (asked, plan) => {
       const request = accepted(asked);
       const { sent, visit } = await forward(request, plan);
       const direct = receive(sent);
@@ -257,7 +257,7 @@ const effectsOf = ({ scheduling, priorities, metadata, counters, lists = {} }: G
 
 test("a receiver that lacks fields accepts the request, has the same effects, and takes no wrong server", async () => {
   await fc.assert(
-    fc.asyncProperty(requests, visits, async (asked, plan) => {
+    fc.property(requests, visits, async (asked, plan) => {
       const request = accepted(asked);
       const wanted = request.spec;
       const { sent } = await forward(request, plan);

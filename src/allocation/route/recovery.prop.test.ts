@@ -3,7 +3,7 @@
  * server. `ROUTE_RUNS=100 npm test -- route/recovery.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { SECRETS, type Secret } from "#api/core/resources.ts";
@@ -238,7 +238,7 @@ test("an outage stays with the clusters that depend on it, and service resumes w
   timeout: Math.max(20_000, RUNS * 10_000),
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(fc.noBias(scenario), async (rounds) => {
+    fc.property(fc.noBias(scenario), async (rounds) => {
       const clock = new FakeClock();
       const run = new Run(new AllocationWorld(await openTestApi({ clock, random: seededRandom(5) }), clock));
       try {

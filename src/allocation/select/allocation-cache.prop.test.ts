@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
@@ -28,8 +28,8 @@ const offered = ({ index }: AllocationCache): readonly GameServer[] =>
     .flatMap((selector) => index.buckets(selector, ELIGIBILITY.normal))
     .flatMap(({ all }) => all);
 
-test("the index has the newest version of each server once, except while it is being written", () => {
-  fc.assert(
+test("the index has the newest version of each server once, except while it is being written", async () => {
+  await fc.assert(
     // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the model's cases stay in one piece, so that a change to the cache cannot hide in a rewritten check
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }), () => ELIGIBILITY.normal);
@@ -96,8 +96,8 @@ const nodeEvent = fc.oneof(
   fc.record({ type: fc.constant("toggle" as const), nodeName }),
 );
 
-test("the matches on terminating nodes follow their servers and nodes, and stay in their namespace", () => {
-  fc.assert(
+test("the matches on terminating nodes follow their servers and nodes, and stay in their namespace", async () => {
+  await fc.assert(
     fc.property(fc.array(nodeEvent, { minLength: 8, maxLength: 20 }), (events) => {
       const terminating = new Set<string | undefined>();
       const isTerminating = ({ status }: GameServer) => terminating.has(status?.nodeName);

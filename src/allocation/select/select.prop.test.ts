@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Priority } from "#api/agones/common.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
@@ -66,8 +66,8 @@ const freeSlots = ({ status }: GameServer): bigint | undefined =>
 const ascending = (a: bigint | number | undefined, b: bigint | number | undefined): number =>
   a === b ? 0 : a === undefined ? 1 : b === undefined || a < b ? -1 : 1;
 
-test("selects the same server as sorting all servers would", () => {
-  fc.assert(
+test("selects the same server as sorting all servers would", async () => {
+  await fc.assert(
     fc.property(
       servers,
       fc.array(selector, { minLength: 1, maxLength: 3 }),
@@ -118,9 +118,9 @@ test("selects the same server as sorting all servers would", () => {
   );
 });
 
-test("packed matches use the fewest nodes that can hold them", () => {
+test("packed matches use the fewest nodes that can hold them", async () => {
   const nodes = fc.array(fc.record({ ready: fc.nat({ max: 5 }), allocated: fc.nat({ max: 2 }) }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(nodes, fc.nat({ max: 20 }), fc.nat(), (nodes, requests, seed) => {
       const random = seededRandom(seed);
       const counts = new NodeCounts();

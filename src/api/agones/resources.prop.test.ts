@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type JsonObject, parseJson, stringifyJson } from "../meta/json.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "./resources.ts";
@@ -7,8 +7,8 @@ const int64 = fc.oneof(fc.constantFrom(2n ** 63n - 1n, -(2n ** 63n), 0n), fc.big
 const wire = (object: object): JsonObject => parseJson(stringifyJson(object)) as JsonObject;
 
 describe("a JSON round trip", () => {
-  test("keeps every int64 of a GameServer exactly, as a bigint", () => {
-    fc.assert(
+  test("keeps every int64 of a GameServer exactly, as a bigint", async () => {
+    await fc.assert(
       fc.property(int64, int64, (count, capacity) => {
         const maps = { counters: { rooms: { count, capacity } }, lists: { players: { capacity, values: ["a"] } } };
         const json = wire({
@@ -24,8 +24,8 @@ describe("a JSON round trip", () => {
     );
   });
 
-  test("keeps int64 values in templates and status aggregates", () => {
-    fc.assert(
+  test("keeps int64 values in templates and status aggregates", async () => {
+    await fc.assert(
       fc.property(int64, (value) => {
         const sum = { count: value, capacity: value, allocatedCount: value, allocatedCapacity: value };
         const object = {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { featureGates } from "./feature-gates.ts";
 import { validateFleet } from "./fleet/validate-fleet.ts";
@@ -7,8 +7,8 @@ import { validateGameServer } from "./gameserver/validate-gameserver.ts";
 import { gameServerArbitrary } from "./testing/arbitrary-fixture.ts";
 import { fleet, gameServerSet } from "./testing/gameserver-fixture.ts";
 
-test("validation reports gated fields and missing containers at the right path, whatever else is wrong with the spec", () => {
-  fc.assert(
+test("validation reports gated fields and missing containers at the right path, whatever else is wrong with the spec", async () => {
+  await fc.assert(
     fc.property(gameServerArbitrary, fc.boolean(), (gameServer, on) => {
       const gates = featureGates({ CountsAndLists: on, PortPolicyNone: on });
       const { metadata, spec } = gameServer;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { featureGates } from "../agones/feature-gates.ts";
 import { type JsonObject, parseJson, stringifyJson } from "../meta/json.ts";
@@ -68,8 +68,8 @@ const gates = fc
 const wire = (object: object): JsonObject => parseJson(stringifyJson(object)) as JsonObject;
 
 describe("for any FleetAutoscaler that the schema allows", () => {
-  test("validation returns deterministic, well-formed errors under spec.policy or spec.sync", () => {
-    fc.assert(
+  test("validation returns deterministic, well-formed errors under spec.policy or spec.sync", async () => {
+    await fc.assert(
       fc.property(anyAutoscaler, gates, (given, gates) => {
         const errors = validateFleetAutoscaler(given, { gates, now: NOW });
         expect(validateFleetAutoscaler(given, { gates, now: NOW })).toEqual(errors);
@@ -81,8 +81,8 @@ describe("for any FleetAutoscaler that the schema allows", () => {
     );
   });
 
-  test("defaulting and time normalization are idempotent", () => {
-    fc.assert(
+  test("defaulting and time normalization are idempotent", async () => {
+    await fc.assert(
       fc.property(anyAutoscaler, (given) => {
         const once = canonicalTimes(defaultFleetAutoscaler(given));
         expect(canonicalTimes(defaultFleetAutoscaler(once))).toBe(once);
@@ -95,8 +95,8 @@ describe("for any FleetAutoscaler that the schema allows", () => {
     );
   });
 
-  test("a JSON round trip keeps every value, including int64", () => {
-    fc.assert(
+  test("a JSON round trip keeps every value, including int64", async () => {
+    await fc.assert(
       fc.property(anyAutoscaler, (given) => {
         const read = FLEETAUTOSCALERS.decode(wire(given));
         expect(wire(read)).toEqual(wire(given));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cron, CronError, parseCron } from "./cron.ts";
 import { nextOccurrence } from "./cron-next.ts";
@@ -48,8 +48,8 @@ const zoned = fc.constantFrom(
   ["UTC", "2032-02-29T00:00:00Z"],
 ) as fc.Arbitrary<[string, string]>;
 
-test("the next occurrence is the first later minute that matches", () => {
-  fc.assert(
+test("the next occurrence is the first later minute that matches", async () => {
+  await fc.assert(
     fc.property(
       expression,
       zoned,
@@ -70,8 +70,8 @@ test("the next occurrence is the first later minute that matches", () => {
   );
 });
 
-test("occurrences strictly increase, and each is found from one millisecond before it", () => {
-  fc.assert(
+test("occurrences strictly increase, and each is found from one millisecond before it", async () => {
+  await fc.assert(
     fc.property(expression, zoned, (text, [zone, near]) => {
       const cron = parseCron(text);
       let last = Temporal.Instant.from(near).epochMilliseconds;
@@ -86,9 +86,9 @@ test("occurrences strictly increase, and each is found from one millisecond befo
   );
 });
 
-test("any string either parses or throws a CronError with a message", () => {
+test("any string either parses or throws a CronError with a message", async () => {
   const letters = fc.string({ unit: fc.constantFrom(..."*?,-/ 0123456789@LTZjansu".split("")), maxLength: 24 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(letters, fc.string()), (text) => {
       try {
         expect(parseCron(text).type).toMatch(/^(calendar|every)$/);

@@ -4,7 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Answers } from "./testing/schedule-child.ts";
 
@@ -49,7 +49,7 @@ const question = fc
     }));
     return { schedule: { between, activePeriod }, times, expected };
   });
-const questions = fc.sample(question, RUNS);
+const questions = await fc.sample(question, { numRuns: RUNS });
 
 // One zone is behind UTC, and the other ahead. Persian also has other digits and another calendar.
 test.each([

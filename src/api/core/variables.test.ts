@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { escapeDollars, expandVariables } from "./variables.ts";
 
@@ -14,7 +14,7 @@ test.each([
   expect(received(typed)).toBe(expected),
 );
 
-test("an argument without a variable reference is unchanged by escaping and expansion", () => {
+test("an argument without a variable reference is unchanged by escaping and expansion", async () => {
   const text = fc.string({ unit: fc.constantFrom("$", "(", ")", "-"), maxLength: 12 });
-  fc.assert(fc.property(text, (typed) => void expect(received(typed)).toBe(typed)));
+  await fc.assert(fc.property(text, (typed) => void expect(received(typed)).toBe(typed)));
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Condition, conditionOf, setCondition } from "./conditions.ts";
 
@@ -45,14 +45,14 @@ describe("setting a condition", () => {
     expect(given.map(({ type }) => type)).toEqual(["Z"]);
   });
 
-  test("keeps the latest condition of each type, sorted by type", () => {
+  test("keeps the latest condition of each type, sorted by type", async () => {
     const one = fc.record({
       type: fc.constantFrom("A", "B", "C", "D"),
       status: fc.constantFrom("True" as const, "False" as const, "Unknown" as const),
       reason: fc.constant("R"),
       message: fc.string(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(one), (all) => {
         const set = all.reduce<readonly Condition[]>((list, each, second) => setCondition(list, each, at(second)), []);
         expect(set.map(({ type }) => type)).toEqual([...new Set(all.map(({ type }) => type))].sort());

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DurationError, formatDuration, parseDuration } from "./duration.ts";
 
@@ -40,8 +40,8 @@ describe("durations", () => {
     expect(() => parseDuration(text)).toThrow(new DurationError(message));
   });
 
-  it("round-trip through format and parse", () => {
-    fc.assert(
+  it("round-trip through format and parse", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: -1e12, max: 1e12 }), (ms) => {
         expect(parseDuration(formatDuration(ms))).toBe(ms);
       }),

@@ -33,7 +33,7 @@ export function parseDuration(text: string): number {
   // One number with its unit, at the point where the one before ended.
   const part = /(\d*)(?:\.(\d*))?([^\d.]*)/y;
   let total = 0n;
-  for (let position = 0; position < unsigned.length; ) {
+  for (let position = 0; position < unsigned.length;) {
     part.lastIndex = position;
     const [consumed = "", whole = "", fraction = "", unit = ""] = part.exec(unsigned) ?? [];
     if (whole === "" && fraction === "") throw invalid();

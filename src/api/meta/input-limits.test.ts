@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkJsonLimits, checkValueLimits } from "./input-limits.ts";
 import { labelSelectorMatcher, SelectorError } from "./label-selector.ts";
@@ -8,8 +8,8 @@ const valuesIn = (value: unknown): number => (childrenOf(value) ?? []).reduce((s
 const depthOf = (value: unknown): number =>
   childrenOf(value)?.reduce((deepest: number, each) => Math.max(deepest, 1 + depthOf(each)), 1) ?? 0;
 
-test("the limits apply exactly to the values and depth of the parsed JSON", () => {
-  fc.assert(
+test("the limits apply exactly to the values and depth of the parsed JSON", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.constantFrom(0, 2), (value, indent) => {
       const text = JSON.stringify(value, undefined, indent);
       const [values, depth] = [valuesIn(value), depthOf(value)];

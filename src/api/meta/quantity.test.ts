@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareQuantities, parseQuantity, QuantityError, quantityToString } from "./quantity.ts";
 
@@ -80,9 +80,9 @@ describe("quantities", () => {
     expect(compareQuantities(parseQuantity("-1"), parseQuantity("0"))).toBe(-1);
   });
 
-  it("keep their value when formatted and parsed again", () => {
+  it("keep their value when formatted and parsed again", async () => {
     const suffix = fc.constantFrom("", "n", "u", "m", "k", "M", "G", "Ki", "Mi", "Gi", "e3", "e-3");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.nat(999), suffix, (whole, fraction, unit) => {
         const quantity = parseQuantity(`${whole}.${fraction}${unit}`);
         expect(compareQuantities(parseQuantity(quantityToString(quantity)), quantity)).toBe(0);
@@ -90,8 +90,8 @@ describe("quantities", () => {
     );
   });
 
-  it("never fail with anything but a QuantityError", () => {
-    fc.assert(
+  it("never fail with anything but a QuantityError", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(..."0123456789.+-eEinumkKMGTP "), maxLength: 12 }), (text) => {
         try {
           parseQuantity(text);

@@ -46,7 +46,7 @@ export async function drainObjects(context: Context, objects: readonly ObjectAdd
   const outage = new Outage(context);
   const players = new PlayerWaitReport((line) => terminal.err(line));
   const endsAt = timeoutMs ? clock.monotonic() + timeoutMs : Number.POSITIVE_INFINITY;
-  for (let printed = "", hasAwaitedExits = false; ; ) {
+  for (let printed = "", hasAwaitedExits = false; ;) {
     signal.throwIfAborted();
     let remaining: Remaining;
     let ended: readonly GameServer[] | undefined;

@@ -3,7 +3,7 @@
  * `DRAIN_RUNS=1000 npm test -- drains.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -106,7 +106,7 @@ const target = fc.constantFrom("fleet", "servers", ...(Object.keys(TARGETS) as (
 
 test("delete --drain ends no match, spares other servers, and finishes once all have exited", OPTIONS, async () => {
   await fc.assert(
-    fc.asyncProperty(mixture, target, fc.nat(), async (conditions, kind, seed) => {
+    fc.property(mixture, target, fc.nat(), async (conditions, kind, seed) => {
       await using run = await openRun(seed);
       const { servers, client } = run;
       await servers.create(conditions);
@@ -162,7 +162,7 @@ async function takeOutOfService(client: Client, how: Departure): Promise<void> {
 
 test("drain reports a node as drained only when it has no match or save, and can get none", OPTIONS, async () => {
   await fc.assert(
-    fc.asyncProperty(mixture, departure, fc.boolean(), fc.nat(), async (conditions, how, isIdle, seed) => {
+    fc.property(mixture, departure, fc.boolean(), fc.nat(), async (conditions, how, isIdle, seed) => {
       await using run = await openRun(seed);
       const { servers, clock } = run;
       // The controller keeps servers open only on a node that is about to be terminated.

@@ -40,7 +40,7 @@ export async function copyLog(context: LogContext, name: string, prefix = ""): P
   const { terminal, kubernetes } = session;
   const container = options.container ?? (kubernetes && (await gameContainer(context, name)));
   let { tail } = options;
-  for (let opened = false; ; ) {
+  for (let opened = false; ;) {
     try {
       const chunks = await openLog(connection.transport, {
         ...options,

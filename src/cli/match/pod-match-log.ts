@@ -123,7 +123,7 @@ async function* follow(
     isClosed = true;
   });
   reading.catch(() => {});
-  for (let wasOver = false; ; ) {
+  for (let wasOver = false; ;) {
     await systemClock.sleep(CHECK_MS, signal);
     const [lines, isLast] = [waiting.splice(0), isClosed];
     const range = await finder.after(lines);

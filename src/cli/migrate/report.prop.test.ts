@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import chart from "#operations/chart-values/chart.generated.json" with { type: "json" };
@@ -136,7 +136,7 @@ test("no check fails because a field is missing or null", { tags: "slow" }, asyn
 
 test("there is a report whatever the objects hold", { tags: "slow" }, () =>
   fc.assert(
-    fc.asyncProperty(changesOf(FIELDS, odd), async (changes) => {
+    fc.property(changesOf(FIELDS, odd), async (changes) => {
       for (const reason of await failures(changed(INSTALLATION, changes))) expect(reason).toContain("a bug in Stadion");
     }),
     { numRuns: 50 },
@@ -145,7 +145,7 @@ test("there is a report whatever the objects hold", { tags: "slow" }, () =>
 
 test("no check fails whatever the values hold", { tags: "slow" }, () =>
   fc.assert(
-    fc.asyncProperty(changesOf(pathsIn(chart.defaults), odd), async (changes) => {
+    fc.property(changesOf(pathsIn(chart.defaults), odd), async (changes) => {
       expect(await failures(INSTALLATION, changed(chart.defaults, changes))).toEqual([]);
     }),
     { numRuns: 50 },

@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Method } from "#api/meta/exchange.ts";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
@@ -198,7 +198,7 @@ it("responds to arbitrary requests with a result or a Status, never with 500", {
   const server = await startTestServer();
   await serveWidgets(server);
   await fc.assert(
-    fc.asyncProperty(request, async ({ method, path, query, contentType, body }) => {
+    fc.property(request, async ({ method, path, query, contentType, body }) => {
       await server.call("POST", WIDGETS, widget("a"));
       const target = `${path}?${new URLSearchParams(query)}`;
       const response = await server.respond(method, target, body, { headers: { "content-type": contentType } });

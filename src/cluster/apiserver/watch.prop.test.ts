@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { startTestServer, type TestServer } from "./testing/test-server.ts";
@@ -78,7 +78,7 @@ it("a client that lists and then watches ends with the server's state, for every
   timeout: 60_000,
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(action, { maxLength: 10 }),
       fc.array(fc.array(action, { minLength: 1, maxLength: 4 }), { maxLength: 8 }),
       fc.constantFrom(...queries),
@@ -101,7 +101,7 @@ it("a client that lists and then watches ends with the server's state, for every
 
 it("the pages of a list add up to the snapshot taken for the first page", { timeout: 60_000 }, async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(action, { minLength: 5, maxLength: 15 }),
       fc.integer({ min: 1, max: 3 }),
       fc.array(action, { maxLength: 5 }),

@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -77,7 +77,7 @@ async function run(
 describe("the garbage collector with fault injection", () => {
   test("eventually leaves exactly the undeleted objects that have no owners or a surviving owner", async () => {
     await fc.assert(
-      fc.asyncProperty(ownerGraphs, deletions, fc.nat(), fc.boolean(), async (ownerGraph, gone, seed, early) => {
+      fc.property(ownerGraphs, deletions, fc.nat(), fc.boolean(), async (ownerGraph, gone, seed, early) => {
         const { handler, clock } = await startTestServer();
         const client = createClient(inProcessTransport(handler, { username: "gc", groups: ["system:masters"] }));
         const namespace = "games";

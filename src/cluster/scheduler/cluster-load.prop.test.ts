@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
@@ -76,8 +76,8 @@ function usageOf(running: ReadonlyMap<string, { readonly pod: Pod; readonly node
 }
 
 describe("assigning pods", () => {
-  test("never double-books a port or exceeds capacity, and refuses a pod only if it fits on no node", () => {
-    fc.assert(
+  test("never double-books a port or exceeds capacity, and refuses a pod only if it fits on no node", async () => {
+    await fc.assert(
       // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
       fc.property(fc.integer({ min: 1, max: 3 }), fc.array(step, { maxLength: 60, size: "max" }), (count, steps) => {
         const names = Array.from({ length: count }, (_, at) => `n${at}`);

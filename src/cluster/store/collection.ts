@@ -82,7 +82,7 @@ export class Collection {
   /** The index of `key`, or its insertion point. */
   #position(key: string): number {
     let low = 0;
-    for (let high = this.#keys.length; low < high; ) {
+    for (let high = this.#keys.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#keys[middle]! < key) low = middle + 1;
       else high = middle;

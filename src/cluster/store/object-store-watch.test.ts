@@ -156,7 +156,7 @@ describe("ObjectStore.watch", () => {
     const watcher = watch(objects);
     let latest = objects.revision(pods);
     const reading = (async () => {
-      for (let seen = 0; seen < 50; ) {
+      for (let seen = 0; seen < 50;) {
         const changes = (await watcher.next()) ?? [];
         seen += changes.length;
         latest = changes.at(-1)?.stored.revision ?? latest;

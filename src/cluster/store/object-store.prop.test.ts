@@ -8,7 +8,7 @@ import { existsSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -402,11 +402,11 @@ class Model {
 
 const holds = (openStore: OpenStore, numRuns: number) =>
   fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 160, size: "max" }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 160, size: "max" }), async (steps) => {
       using home = mkdtempDisposableSync(join(PARENT, "stadion-store-"));
       await new Model(home.path, openStore).run(steps);
     }),
-    { numRuns, unbiased: true, endOnFailure: RUNS < 100 },
+    { numRuns, plugins: [fc.unbiased()], endOnFailure: RUNS < 100 },
   );
 
 const timeout = 60_000 + RUNS * 1000;

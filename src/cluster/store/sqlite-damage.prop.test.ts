@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SqliteDatabase } from "./sqlite-database.ts";
 import { revisionHeadroom, StoreError, type StoreWrite } from "./store.ts";
@@ -34,7 +34,7 @@ interface Image {
 
 function rowsIn(database: SqliteDatabase): Rows {
   const rows: Record<string, string> = {};
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const slice = database.slice(after, 50);
     if (slice.rows.length === 0) return rows;
     for (const { key, revision, value } of slice.rows) rows[key] = `${revision} ${new TextDecoder().decode(value)}`;
@@ -144,9 +144,9 @@ describe("a damaged data folder", () => {
   test("opens to a prefix of the commits or fails with StoreDamaged naming the file, for any corruption", {
     tags: "slow",
     timeout: 60_000,
-  }, () => {
+  }, async () => {
     const outcomes = { prefix: 0, damaged: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(3), fc.constantFrom(...files), damages, (which, file, what) => {
         const { folder, states, checkpointed, midCheckpoint } = images[which]!;
         const broken = join(root, "broken");

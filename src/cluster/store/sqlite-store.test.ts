@@ -216,7 +216,7 @@ describe("openSqliteStore", () => {
       ]);
       // Block the event loop until the worker's reply has arrived too.
       while (logSize() === size);
-      for (const busy = performance.now() + 10; performance.now() < busy; );
+      for (const busy = performance.now() + 10; performance.now() < busy;);
       await committed;
     }
     clearImmediate(turn);

@@ -52,7 +52,7 @@ class SqliteStore implements Store {
   }
 
   async *load(): AsyncGenerator<readonly StoredRow[]> {
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const { rows, last } = (await this.#thread.ask({ op: "slice", after, limit: sliceRows })) as Slice;
       if (rows.length === 0) return;
       yield rows;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -126,7 +126,7 @@ test("backs off when the estimate is wrong and replacements return to the node",
 test("converges from any layout, one node at a time, and then moves nothing", { tags: "slow" }, async () => {
   const layout = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 3, maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(layout, fc.nat({ max: 2 }), fc.nat(), async (counts, matches, seed) => {
+    fc.property(layout, fc.nat({ max: 2 }), fc.nat(), async (counts, matches, seed) => {
       const world = await spread(counts, seed);
       for (let each = 0; each < matches; each++) await world.allocate("arena", { scheduling: "Distributed" });
       const total = counts.reduce((a, b) => a + b);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
@@ -25,7 +25,7 @@ const step = fc.oneof(
 
 test("each match since the last abort is counted once, and none from before it", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 5 }), async (steps) => {
       const clock = new FakeClock();
       const counter = new CanaryCounter(NO_ENDS, clock);
       let [expected, stored] = [{ ...NONE }, { ...NONE }];

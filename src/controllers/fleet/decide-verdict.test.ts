@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { addCounts, decideVerdict, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 
@@ -39,9 +39,9 @@ test("a limit of 0 allows no failure, and one of 100 allows all", () => {
   expect(verdict({ matches: 500, failures: 500 }, 0, 100)).toBe("Passing");
 });
 
-test("the verdict is Passing when an outage ends the same share of both versions' matches", () => {
+test("the verdict is Passing when an outage ends the same share of both versions' matches", async () => {
   const count = fc.integer({ min: 1, max: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(count, count, fc.integer({ min: 1, max: 10 }), fc.nat(5000), (canary, stable, tenths, earlier) => {
       const [failures, stableFailures] = [canary * tenths, stable * tenths];
       const running = { canary: canary * 10 - failures, stable: stable * 10 - stableFailures };

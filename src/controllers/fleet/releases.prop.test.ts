@@ -1,14 +1,14 @@
 /** A failure prints its seed and scenario. Try more scenarios with `RELEASE_RUNS=…`, and others with `STADION_SEED=…`. */
 import { env } from "node:process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, test } from "vitest";
 import { playReleases } from "#tests/controller-harness/release-scenario.ts";
 import { releaseScenarios } from "#tests/controller-harness/release-steps.ts";
 
 const play = (maxEpisodes: number, numRuns: number): Promise<void> =>
-  fc.assert(fc.asyncProperty(releaseScenarios(maxEpisodes), playReleases), {
+  fc.assert(fc.property(releaseScenarios(maxEpisodes), playReleases), {
     numRuns,
-    unbiased: true,
+    plugins: [fc.unbiased()],
     endOnFailure: true,
   });
 

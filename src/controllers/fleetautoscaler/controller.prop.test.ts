@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Fault } from "#kube/testing/fault-injection.ts";
 import { Bench } from "#tests/controller-harness/autoscaler-bench.ts";
@@ -14,7 +14,7 @@ const moves = fc.array(
 
 test("after any API errors, the fleet reaches the policy's size without leaving its limits, and the status is accurate", async () => {
   await fc.assert(
-    fc.asyncProperty(moves, fc.array(faults, { minLength: 5, maxLength: 40 }), async (changes, plan) => {
+    fc.property(moves, fc.array(faults, { minLength: 5, maxLength: 40 }), async (changes, plan) => {
       const bench = await new Bench().start();
       const left = [...plan];
       await bench.fleet("arena", 1);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
@@ -73,8 +73,8 @@ function applied(world: World, replicas: number): World {
   return { ...world, servers: servers.filter((_, at) => !gone.has(objects[at] as never)) };
 }
 
-test("the decision is deterministic and keeps at least one server", () => {
-  fc.assert(
+test("the decision is deterministic and keeps at least one server", async () => {
+  await fc.assert(
     fc.property(worlds, policies, (world, policy) => {
       const size = decide(world, policy);
       if (size) expect(size.replicas).toBeGreaterThanOrEqual(1);
@@ -83,8 +83,8 @@ test("the decision is deterministic and keeps at least one server", () => {
   );
 });
 
-test("a fleet within maxCapacity is never scaled beyond it, except to keep one server", () => {
-  fc.assert(
+test("a fleet within maxCapacity is never scaled beyond it, except to keep one server", async () => {
+  await fc.assert(
     fc.property(worlds, policies, fc.option(fc.integer({ min: 1, max: 20 })), (random, policy, room) => {
       // Every game keeps the template's capacity until it is allocated, or sets the same one before it is Ready.
       const [count, declared] = random.fresh;
@@ -114,8 +114,8 @@ const rotations = fc
     }),
   );
 
-test("with mixed capacities and steady turnover, a fleet serves every request and stays within one server of maxCapacity", () => {
-  fc.assert(
+test("with mixed capacities and steady turnover, a fleet serves every request and stays within one server of maxCapacity", async () => {
+  await fc.assert(
     fc.property(rotations, fc.integer({ min: 80, max: 90 }), fc.nat(), (maps, serversThatFit, seed) => {
       const largest = Math.max(...maps);
       const mean = maps.reduce((sum, each) => sum + each) / maps.length;
@@ -142,8 +142,8 @@ test("with mixed capacities and steady turnover, a fleet serves every request an
   );
 });
 
-test("repeated decisions on an otherwise unchanged fleet converge", () => {
-  fc.assert(
+test("repeated decisions on an otherwise unchanged fleet converge", async () => {
+  await fc.assert(
     fc.property(worlds, policies, (start, policy) => {
       let world = start;
       const sizes: number[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decideFit } from "./decide-fit.ts";
 
@@ -10,9 +10,9 @@ test.each([[[]], [[7n]], [Array(64).fill(7n)]])("servers of one capacity fill th
   expect(fitting(7n, recent, 2n ** 63n - 1n)).toBe((2n ** 63n - 1n) / 7n);
 });
 
-test("at least as many fit as if all were the largest, and no more than if all were typical", () => {
+test("at least as many fit as if all were the largest, and no more than if all were typical", async () => {
   const capacities = fc.array(fc.bigInt({ min: 1n, max: 200n }), { minLength: 1, maxLength: 64, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(capacities, fc.bigInt({ min: 0n, max: 5000n }), (recent, room) => {
       const typical = recent[0] ?? 1n;
       const servers = fitting(typical, recent, room);

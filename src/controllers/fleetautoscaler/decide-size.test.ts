@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { BufferPolicy } from "#api/autoscaling/policy.ts";
 import { type BufferBounds, decideBuffer, PolicyError, percentOf, type Size } from "./decide-size.ts";
@@ -66,8 +66,8 @@ describe("a buffer", () => {
     maxReplicas: fc.integer({ min: 1, max: 2 ** 31 - 1 }),
   });
 
-  test("is deterministic, stays within its limits and reports the limit that applied", () => {
-    fc.assert(
+  test("is deterministic, stays within its limits and reports the limit that applied", async () => {
+    await fc.assert(
       fc.property(policies, counts, (policy, allocated) => {
         const size = decideBuffer(policy, allocated);
         expect(size.replicas).toBeLessThanOrEqual(policy.maxReplicas);
@@ -80,8 +80,8 @@ describe("a buffer", () => {
     );
   });
 
-  test("never yields fewer replicas when more servers are Allocated", () => {
-    fc.assert(
+  test("never yields fewer replicas when more servers are Allocated", async () => {
+    await fc.assert(
       fc.property(policies, counts, counts, (policy, one, another) => {
         const [less, more] = [Math.min(one, another), Math.max(one, another)];
         expect(decideBuffer(policy, less).replicas).toBeLessThanOrEqual(decideBuffer(policy, more).replicas);
@@ -89,8 +89,8 @@ describe("a buffer", () => {
     );
   });
 
-  test("as a percentage yields the fewest replicas that leave that share free", () => {
-    fc.assert(
+  test("as a percentage yields the fewest replicas that leave that share free", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 99 }), fc.integer({ min: 1, max: 10_000 }), (percent, allocated) => {
         const { replicas } = decideBuffer({ bufferSize: `${percent}%`, maxReplicas: 2 ** 31 - 1 }, allocated);
         const share = (of: number) => 100 * (of - allocated) - percent * of;

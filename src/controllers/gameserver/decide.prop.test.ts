@@ -1,5 +1,5 @@
 /** Invariants and convergence of GameServer decisions, for any state of the server, its Pod and its node. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HOST_PORT_ANNOTATION } from "#api/agones/cloud-product/gke-autopilot.ts";
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
@@ -38,8 +38,8 @@ const writesOf = ({ step, verdicts }: ReturnType<typeof decideAll>): readonly Ga
 
 const RUNS = { numRuns: 3000 };
 
-test("no snapshot throws, and a terminal state never changes", () => {
-  fc.assert(
+test("no snapshot throws, and a terminal state never changes", async () => {
+  await fc.assert(
     fc.property(snapshots, rules, (snapshot, rules) => {
       const decided = decideAll(snapshot, rules);
       const { gameServer } = snapshot;
@@ -54,9 +54,9 @@ test("no snapshot throws, and a terminal state never changes", () => {
   );
 });
 
-test("an Allocated or Reserved server changes state only when it loses its Pod, game or address", () => {
+test("an Allocated or Reserved server changes state only when it loses its Pod, game or address", async () => {
   const busy = fc.constantFrom("Allocated" as const, "Reserved" as const);
-  fc.assert(
+  await fc.assert(
     fc.property(snapshots, rules, busy, (snapshot, rules, state) => {
       const { gameServer: other, pod, node } = snapshot;
       const gameServer = { ...other, status: { ...other.status, state } };
@@ -92,8 +92,8 @@ test("an Allocated or Reserved server changes state only when it loses its Pod, 
   );
 });
 
-test("nothing is deleted without a deletion or Shutdown, and a development server never touches a Pod", () => {
-  fc.assert(
+test("nothing is deleted without a deletion or Shutdown, and a development server never touches a Pod", async () => {
+  await fc.assert(
     fc.property(snapshots, rules, (snapshot, rules) => {
       const { step, verdicts } = decideAll(snapshot, rules);
       const { metadata, status } = snapshot.gameServer;
@@ -193,8 +193,8 @@ const freshPod: Pod = {
   spec: { containers: [] },
 };
 
-test("from any state, decisions converge within 12 steps to a state that needs no controller action", () => {
-  fc.assert(
+test("from any state, decisions converge within 12 steps to a state that needs no controller action", async () => {
+  await fc.assert(
     fc.property(snapshots, rules, (snapshot, rules) => {
       const model = new Model(snapshot, rules);
       let acts = 0;

@@ -3,7 +3,7 @@
  * `SET_PORT_RUNS=500 npm test -- reserved-ports.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -36,7 +36,7 @@ test("a reserved port goes to one server, and is free again once its set and ser
   timeout: Math.max(20_000, RUNS * 1000),
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 16 }), fates, async (steps, planned) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: 16 }), fates, async (steps, planned) => {
       const [fatesLeft, underWay] = [[...planned], [] as (() => unknown)[]];
       const nextFault = (): Fault | undefined => {
         const fate = fatesLeft.shift();

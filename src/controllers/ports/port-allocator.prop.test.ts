@@ -3,7 +3,7 @@
  * `PORT_RUNS=5000 npm test -- port-allocator.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
 import type { Node } from "#api/core/node.ts";
@@ -215,9 +215,9 @@ class Run {
 
 test("no port is given to more servers than there are nodes, and none is lost", {
   timeout: Math.max(20_000, RUNS * 50),
-}, () => {
+}, async () => {
   const steps = fc.array(step, { maxLength: 80, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(1, 1, 2), fc.nat(), steps, (nodeCount, seed, scenario) => {
       const run = new Run(nodeCount, seed);
       for (const each of scenario) run.act(each);

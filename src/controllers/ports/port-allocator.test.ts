@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { gkeAutopilot } from "#api/agones/cloud-product/gke-autopilot.ts";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
@@ -241,8 +241,8 @@ describe("PortAllocator", () => {
     expect([waitsForNode, ports.heldBy("a").size, ports.heldBy("b").size]).toEqual([false, 0, 0]);
   });
 
-  test("after any sequence, the state rebuilt from the objects equals the allocator's state", () => {
-    fc.assert(
+  test("after any sequence, the state rebuilt from the objects equals the allocator's state", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ uid: fc.integer({ min: 0, max: 12 }), wants: fc.integer({ min: 0, max: 3 }) })),
         (steps) => {

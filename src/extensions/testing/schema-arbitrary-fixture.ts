@@ -1,5 +1,5 @@
 /** Generators of values that match a structural schema, and of mutations of any value. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 
 /** Optional fields below this depth are omitted, because the Pod schema is very large. */

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { KubeObject } from "#api/meta/object.ts";
 import { deepFreeze } from "../runtime/shared-informer.ts";
@@ -20,7 +20,7 @@ test("objects of one owner share their template, even when owners alternate", ()
   expect(second?.template).toBe(first?.template);
 });
 
-test("sharing changes neither its input nor the value of any object", () => {
+test("sharing changes neither its input nor the value of any object", async () => {
   // Few keys and values, so that near matches are common.
   const key = fc.constantFrom("0", "a", "length", "__proto__", "constructor");
   const { value } = fc.letrec((tie) => ({
@@ -37,7 +37,7 @@ test("sharing changes neither its input nor the value of any object", () => {
           String(a).localeCompare(String(b)),
         )
       : each;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { minLength: 10 }), (specs) => {
       const objects = specs.map((spec, at) => deepFreeze(objectOf("a", `${at}`, spec)));
       expect(objects.map(shareEqualParts()).map(canonical)).toEqual(objects.map(canonical));

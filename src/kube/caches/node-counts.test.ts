@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { Node } from "#api/core/node.ts";
@@ -77,14 +77,14 @@ describe("NodeCounts", () => {
     expect(view.counts.get("n1")).toMatchObject({ ready: 0, allocated: 0 });
   });
 
-  test("after any sequence of events, the counts match the remaining servers", () => {
+  test("after any sequence of events, the counts match the remaining servers", async () => {
     const event = fc.record({
       uid: fc.constantFrom("a", "b", "c", "d"),
       node: fc.constantFrom("", "n1", "n2"),
       state: fc.constantFrom<GameServerState>("Ready", "Allocated", "Shutdown"),
       gone: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event), (events) => {
         const view = new NodeCounts();
         const existing = new Map<string, GameServer>();
@@ -153,9 +153,9 @@ function followNode() {
   return { events, check };
 }
 
-test("a node's availability follows its latest version, and a deleted node's servers are unavailable", () => {
+test("a node's availability follows its latest version, and a deleted node's servers are unavailable", async () => {
   const event = fc.constantFrom("uncordon", "cordon", "deleteNode", "addServer", "deleteServer");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { minLength: 20, maxLength: 30 }), (names) => {
       const { events, check } = followNode();
       for (const name of names) {

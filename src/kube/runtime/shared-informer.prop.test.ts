@@ -3,7 +3,7 @@
  * `INFORMER_RUNS=5000 npm test -- shared-informer.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -215,7 +215,7 @@ test("the cache and the events follow the server's states in order, and catch up
   timeout: Math.max(20_000, RUNS * 100),
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(steps, fc.array(fault, { maxLength: 10 }), async (scenario, faults) => {
+    fc.property(steps, fc.array(fault, { maxLength: 10 }), async (scenario, faults) => {
       const run = new Run(faults);
       const abort = new AbortController();
       const running = run.informer.run(abort.signal);

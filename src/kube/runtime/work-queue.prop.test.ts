@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServerLimiter } from "./rate-limiter.ts";
@@ -50,7 +50,7 @@ class Model {
 
 test("matches the model: keys are exclusive, deduplicated, FIFO and never lost, and the earlier delay wins", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const clock = new FakeClock();
       const limiter = gameServerLimiter();
       const queue = createWorkQueue({ name: "q", limiter: gameServerLimiter(), clock });

@@ -131,7 +131,7 @@ export class TinyServer implements Transport {
     const watch: Watch = {};
     this.#watches.add(watch);
     try {
-      for (let at = since; !signal?.aborted; ) {
+      for (let at = since; !signal?.aborted;) {
         const woken = this.#wake.promise;
         if (this.outage) throw this.outage;
         if (watch.end?.error) throw watch.end.error;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseJson, stringifyJson } from "#api/meta/json.ts";
 import { wireValue } from "./wire-value.ts";
@@ -16,8 +16,8 @@ const values = fc.letrec((tie) => ({
   ),
 })).value as fc.Arbitrary<never>;
 
-test("wireValue returns the same value as a round trip through JSON text", () => {
-  fc.assert(
+test("wireValue returns the same value as a round trip through JSON text", async () => {
+  await fc.assert(
     fc.property(values, (value) => {
       expect(wireValue(value)).toStrictEqual(parseJson(stringifyJson(value)));
     }),

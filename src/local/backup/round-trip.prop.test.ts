@@ -19,7 +19,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { stringifyJson } from "#api/meta/json.ts";
 import { controllerReference } from "#api/meta/object.ts";
@@ -270,8 +270,8 @@ test.each(ALL)("a restore loses nothing of a data folder with %s", { tags: ["lin
 test("a restore loses nothing of a data folder with several of these", { tags: "linux", timeout }, async () => {
   await roundTrip(ALL.filter((name) => name !== "no mTLS"));
   await roundTrip(["no trusted CA"]);
-  const options = { numRuns: RUNS, unbiased: true, endOnFailure: RUNS < 100 };
-  await fc.assert(fc.asyncProperty(fc.subarray(ALL), roundTrip), options);
+  const options = { numRuns: RUNS, plugins: [fc.unbiased()], endOnFailure: RUNS < 100 };
+  await fc.assert(fc.property(fc.subarray(ALL), roundTrip), options);
 });
 
 test.each(["token", "allocator", "allocator/client-ca", "allocator/ca.key", "node"])(

@@ -1,5 +1,5 @@
 import { deflateSync, gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { FrameReader, frame } from "./grpc-frame.ts";
 import { MessageMemory } from "./partial-message.ts";
@@ -14,9 +14,9 @@ function compressed(bytes: Buffer): Buffer {
   return framed;
 }
 
-it("reads the same messages however the bytes are split into chunks", () => {
+it("reads the same messages however the bytes are split into chunks", async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.nat(60), { maxLength: 12 }), (sent, sizes) => {
       const reader = readerOf();
       let bytes = Buffer.concat(sent.map(frame));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { duplicateMembers, mayHaveDuplicateKeys } from "./json-text.ts";
 
@@ -16,8 +16,8 @@ it.each([
   expect(mayHaveDuplicateKeys(text, JSON.parse(text))).toBe(paths.length > 0);
 });
 
-it("finds no duplicates in JSON.stringify output, and one after a key is appended again", () => {
-  fc.assert(
+it("finds no duplicates in JSON.stringify output, and one after a key is appended again", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue(), { minKeys: 1 }), (object) => {
       for (const text of [JSON.stringify(object), JSON.stringify(object, undefined, "\t")]) {
         expect(duplicateMembers(text)).toEqual([]);

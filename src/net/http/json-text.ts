@@ -15,7 +15,7 @@ const COLON = ":";
 
 function namesIn(text: string): number {
   let count = 0;
-  for (let start = text.indexOf(QUOTE); start >= 0; ) {
+  for (let start = text.indexOf(QUOTE); start >= 0;) {
     let next = endOfJsonString(text, start) + 1;
     while (isBlank(text.charCodeAt(next))) next++;
     if (text[next] === COLON) count++;

@@ -20,7 +20,7 @@ function elementsOf(der: Buffer = Buffer.alloc(0)): Buffer[] {
     return { start: at + 2 + (first - 0x80), length: der.readUIntBE(at + 2, first - 0x80) };
   };
   const elements: Buffer[] = [];
-  for (let at = headerOf(0).start; at < der.length; ) {
+  for (let at = headerOf(0).start; at < der.length;) {
     const { start, length } = headerOf(at);
     elements.push(der.subarray(at, start + length));
     at = start + length;

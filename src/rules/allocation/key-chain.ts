@@ -45,7 +45,7 @@ export class KeyChain {
   unused(start: string, over: readonly Link[]): string {
     const sorted = over.toSorted((a, b) => order(a.gameServerName, b.gameServerName));
     const passed = new Set<string>();
-    for (let key = start; ; ) {
+    for (let key = start; ;) {
       const link = sorted.find((each) => this.keyOf(each) === key);
       if (!link) return key;
       passed.add(key);

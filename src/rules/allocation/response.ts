@@ -24,8 +24,7 @@ export interface ServerResult {
  * another. `Contention`: servers match, but other writers kept changing them.
  */
 export type AllocationResult =
-  | ServerResult
-  | { readonly state: "UnAllocated" | "Contention"; readonly errorInfo?: ErrorInfo };
+  ServerResult | { readonly state: "UnAllocated" | "Contention"; readonly errorInfo?: ErrorInfo };
 
 /** Completes the request document with its server. */
 export function allocationResponse(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { stored } from "#api/agones/testing/gameserver-fixture.ts";
@@ -10,19 +10,19 @@ const counts = new Map<string, NodeServerCounts>([
   ["cool", { ready: 2, allocated: 0 }],
 ]);
 
-test("the order does not depend on the order the servers were listed in", () => {
+test("the order does not depend on the order the servers were listed in", async () => {
   const serverArbitrary = fc.record({
     node: fc.constantFrom("", "gone", "lost", "busy", "calm", "cool"),
     state: fc.constantFrom<GameServerState>("Ready", "Scheduled", "Starting", "Unhealthy"),
     used: fc.option(fc.bigInt(0n, 3n), { nil: undefined }),
     age: fc.constantFrom("2030-01-01T00:00:00Z", "2030-01-02T00:00:00Z"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(serverArbitrary, { maxLength: 12 }),
       fc.constantFrom("Packed" as const, "Distributed" as const),
       fc.constantFrom(undefined, "Ascending" as const, "Descending" as const),
-      fc.infiniteStream(fc.nat()),
+      fc.iterator(fc.nat()),
       (drawn, strategy, order, random) => {
         const servers = drawn.map(({ node, state, used, age }, at) =>
           stored(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { drainWarning, withDrainWarning } from "./drain.ts";
@@ -35,9 +35,9 @@ test("ignores malformed annotations", () => {
   expect(withDrainWarning(server, "node", undefined).metadata.annotations).toEqual({});
 });
 
-test("publishes the earliest deadline of the sources that have not withdrawn", () => {
+test("publishes the earliest deadline of the sources that have not withdrawn", async () => {
   const step = fc.tuple(fc.constantFrom("node", "lifetime"), fc.constantFrom(undefined, Infinity, 1, 2, 3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       let server = serverWith();
       const due = new Map<string, number>();

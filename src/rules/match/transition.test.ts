@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -51,7 +51,7 @@ test.each<[string, Scope, GameServer, MatchEvent]>([
   }
 });
 
-test("protected keys in a request change nothing, and an allocation sets no key that the table lacks", () => {
+test("protected keys in a request change nothing, and an allocation sets no key that the table lacks", async () => {
   const check = (first: GameServerAllocationSpec | null, request: GameServerAllocationSpec): void => {
     const server = first ? after(ready, allocate(first)) : ready;
     const metadata = { labels: { ...request.metadata?.labels }, annotations: { ...request.metadata?.annotations } };
@@ -62,7 +62,7 @@ test("protected keys in a request change nothing, and an allocation sets no key 
       for (const key in allocated.metadata[kind])
         expect(key === "match" || KEYS[kind].has(key) || ready.metadata[kind]?.[key] !== undefined, key).toBe(true);
   };
-  fc.assert(fc.property(fc.option(requests, { freq: 2 }), requests, check));
+  await fc.assert(fc.property(fc.option(requests, { freq: 2 }), requests, check));
 });
 
 test("a request still sets the keys that are meant for users", () => {
@@ -93,7 +93,7 @@ test("a rematch that passes on the annotations of a confirmed match has its own 
 test.each<[string, (server: GameServer) => GameServer]>([
   ["this version", (server) => after(server, { type: "End", state: "Ready" })],
   ["a writer that clears nothing", (server) => ({ ...server, status: { state: "Ready" } })],
-])("a match inherits nothing, not even a confirmation, if %s made the server Ready", (_, toReady) => {
+])("a match inherits nothing, not even a confirmation, if %s made the server Ready", async (_, toReady) => {
   const plain = buildGameServer("a", "Ready");
   const check = (earlier: GameServerAllocationSpec[], request: GameServerAllocationSpec): void => {
     const played = after(plain, ...earlier.map((each, at) => allocate(each, 1000 + at)), { type: "Confirm" });
@@ -102,7 +102,7 @@ test.each<[string, (server: GameServer) => GameServer]>([
     expect(next.metadata).toEqual(after(plain, ...events).metadata);
     expect(readMatch(next).isAbandoned).toBe(true);
   };
-  fc.assert(fc.property(fc.array(requests, { minLength: 1, maxLength: 3 }), requests, check));
+  await fc.assert(fc.property(fc.array(requests, { minLength: 1, maxLength: 3 }), requests, check));
 });
 
 test("a server does not grow with the rooms whose annotations a director has removed", () => {

@@ -48,7 +48,7 @@ export async function outlastLaunchers(launchers: Launchers, all: readonly Membe
   const mustEnd = (script: Member): boolean =>
     !isGone(script) && (startsOver(script, seen) || (loops.includes(script) && isAsleep(script, all)));
   const haveExited = (): boolean => [...awaited, ...finishing].every(isGone);
-  for (let idleChecks = 0; !haveExited(); ) {
+  for (let idleChecks = 0; !haveExited();) {
     const maxPauseMs = finishing.length > 0 ? RESTART_POLL_MS : undefined;
     if (await pollUntil(() => finishing.some(mustEnd) || haveExited(), clock, REACTION_MS, maxPauseMs)) {
       const running = finishing.filter((each) => !isGone(each));

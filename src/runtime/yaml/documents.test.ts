@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parse, stringify } from "yaml";
 import { yamlDocuments } from "./documents.ts";
 
 const read = (text: string, maxValues = 250_000) => [...yamlDocuments(text, { version: "1.1", maxValues })];
 
-test("parses generated documents to the same values as the yaml package", () => {
-  fc.assert(
+test("parses generated documents to the same values as the yaml package", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.constantFrom("block" as const, "flow" as const), (value, collectionStyle) => {
       const text = stringify({ first: value, alias: value }, { version: "1.1", collectionStyle });
       expect(JSON.stringify(read(text))).toBe(JSON.stringify([parse(text, { version: "1.1" })]));

@@ -1,5 +1,5 @@
 import { getEventListeners } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { BOTH_SIGNALLED } from "#api/core/supervision.ts";
@@ -408,7 +408,7 @@ const matches = fc.array(
 
 test("no state crosses between matches, and none is ended by the one before, through failed writes and restarts", () =>
   fc.assert(
-    fc.asyncProperty(matches, async (all) => {
+    fc.property(matches, async (all) => {
       const server = new ReusingServer();
       for (const [index, { faults, callsShutdown, isWorld, crashesAt }] of all.entries()) {
         let step = 0;

@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { LOBBIES, LOBBY_CAPACITY, Lobbies, playersOf, REPLICAS } from "#tests/controller-harness/lobbies.ts";
@@ -42,7 +42,7 @@ const step = fc.oneof(
 test("with several replicas, watch lag, lost responses and restarts, parties stay whole and only unconfirmed seats go", async () => {
   const totals = { confirmed: 0, expired: 0, refused: 0 };
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
-  const property = fc.asyncProperty(fc.array(step, { minLength: 25, maxLength: 60 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 25, maxLength: 60 }), async (steps) => {
     await using lobbies = await Lobbies.open();
     for (const each of steps) {
       if (each.do === "party") lobbies.send(each);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { Fault } from "./fake-gameserver-api.ts";
@@ -152,7 +152,7 @@ export const JOURNAL_TRIALS: readonly Trial[] = [
   {
     invariant: "every acknowledged label and annotation reaches the object, once and in order, the newest last",
     runs: 1500,
-    property: fc.asyncProperty(...scenarioInputs, async (steps, live, diskMs) => {
+    property: fc.property(...scenarioInputs, async (steps, live, diskMs) => {
       const scenario = new Scenario(diskMs);
       scenario.sdk.api.live = live;
       for (const each of steps) await scenario.take(each);
@@ -174,7 +174,7 @@ export const JOURNAL_TRIALS: readonly Trial[] = [
   {
     invariant: "states are written once and in order, and never over a newer allocation or a terminal state",
     runs: 1500,
-    property: fc.asyncProperty(...scenarioInputs, async (steps, live, diskMs) => {
+    property: fc.property(...scenarioInputs, async (steps, live, diskMs) => {
       const scenario = new Scenario(diskMs);
       scenario.sdk.api.live = live;
       for (const each of steps) await scenario.take(each);
@@ -189,7 +189,7 @@ export const JOURNAL_TRIALS: readonly Trial[] = [
   {
     invariant: "the last acknowledged state is written, when no other writer changes the state",
     runs: 1000,
-    property: fc.asyncProperty(
+    property: fc.property(
       fc.array(own, { maxLength: 40 }),
       scenarioInputs[1],
       scenarioInputs[2],

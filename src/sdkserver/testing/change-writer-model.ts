@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
@@ -64,7 +64,7 @@ export const WRITER_TRIALS: readonly Trial[] = [
   {
     invariant: "every acknowledged value reaches the object once, the newest last",
     runs: 1500,
-    property: fc.asyncProperty(fc.array(step, { maxLength: 30 }), fc.boolean(), async (steps, live) => {
+    property: fc.property(fc.array(step, { maxLength: 30 }), fc.boolean(), async (steps, live) => {
       const { api, clock, session } = startSession();
       api.live = live;
       const asked = new Map<string, string[]>();
@@ -105,7 +105,7 @@ export const WRITER_TRIALS: readonly Trial[] = [
   {
     invariant: "the last state asked for is written, when no other writer changes the state",
     runs: 300,
-    property: fc.asyncProperty(fc.array(own, { maxLength: 30 }), fc.boolean(), async (steps, live) => {
+    property: fc.property(fc.array(own, { maxLength: 30 }), fc.boolean(), async (steps, live) => {
       const { api, clock, session, events } = startSession();
       api.live = live;
       let last = "Scheduled";
@@ -128,7 +128,7 @@ export const WRITER_TRIALS: readonly Trial[] = [
   {
     invariant: "in a drain, ten removals a minute skip the pause, no write skips a backoff, and calls stay in order",
     runs: 200,
-    property: fc.asyncProperty(fc.array(drainStep, { maxLength: 60, size: "max" }), async (steps) => {
+    property: fc.property(fc.array(drainStep, { maxLength: 60, size: "max" }), async (steps) => {
       let listed = steps.map((_, index) => `old-${index}`);
       const server = gameServer({ state: "Allocated", lists: { players: { capacity: 1000n, values: listed } } });
       const api = new FakeGameServerApi(withDrainWarning(server, "deletion", { reason: "Deleting" }));

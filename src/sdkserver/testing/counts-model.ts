@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
@@ -221,7 +221,7 @@ export const COUNTS_TRIALS: readonly Trial[] = [
     invariant:
       "every acknowledged change of counters, lists and players is in the object exactly once, and the newest state is seen last",
     runs: 1500,
-    property: fc.asyncProperty(
+    property: fc.property(
       fc.array(step, { maxLength: 40 }),
       fc.boolean(),
       fc.constantFrom(0, 3, 60),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { decideCounter } from "../counts/decide-counter.ts";
@@ -222,7 +222,7 @@ export const RESPONSE_TRIALS: readonly Trial[] = [
   {
     invariant: "responses, reads and the final object match a sequential model of the calls",
     runs: 1500,
-    property: fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, live) => {
+    property: fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), async (steps, live) => {
       const scenario = new Scenario();
       scenario.sdk.api.live = live;
       for (const each of steps) await scenario.take(each);

@@ -1,5 +1,5 @@
 /** Plays random evenings on one server against the real SDK server and allocation code, and checks them with `SdkRules`. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -299,7 +299,7 @@ export const RULES_TRIAL: Trial = {
   invariant:
     "the SDK server follows its rules through returning players, closed lobbies, outages, lost responses, restores and restarts",
   runs: 300,
-  property: fc.asyncProperty(
+  property: fc.property(
     fc.array(step, { maxLength: 60, size: "max" }),
     fc.constantFrom(0, 20),
     fc.boolean(),

@@ -1,10 +1,10 @@
 /** An SDK server invariant, checked against generated scenarios in the tests and in `npm run test:soak -- sdk-writes`. */
-import type { IAsyncProperty } from "fast-check";
+import type { Property } from "fast-check";
 
 export interface Trial {
   readonly invariant: string;
   /** Number of scenarios in a normal test run. */
   readonly runs: number;
   /** Fails for a scenario that breaks the invariant. */
-  readonly property: IAsyncProperty<unknown>;
+  readonly property: Property<unknown>;
 }

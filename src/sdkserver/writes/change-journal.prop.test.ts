@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "vitest";
 import { JOURNAL_TRIALS } from "../testing/change-journal-model.ts";
 

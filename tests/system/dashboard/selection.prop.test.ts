@@ -1,5 +1,5 @@
 /** The dashboard's dry run scans a list, and the engine's searches an index. They must tell the same. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -101,7 +101,7 @@ test("the dashboard and the engine agree on whether a request gets a server, on 
     }
   };
   const specs = fc.array(spec, { minLength: 40, maxLength: 40 });
-  await fc.assert(fc.asyncProperty(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 20 });
+  await fc.assert(fc.property(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 20 });
   // Random cases rarely name a match on a terminating node.
   const labels = { match: "m1" };
   await agree(

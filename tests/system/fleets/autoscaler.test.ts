@@ -5,7 +5,7 @@ import { createServer as createHttp } from "node:http";
 import { createServer as createHttps } from "node:https";
 import type { AddressInfo } from "node:net";
 import { buffer as bytesOf } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -119,7 +119,7 @@ describe.skipIf(!hasKubectl)("a buffer", () => {
 
   it("is accepted only when its size and limits are consistent", async () => {
     const sizes = fc.tuple(fc.integer({ min: -1, max: 10 }), fc.nat(9), fc.integer({ min: 1, max: 10 }));
-    for (const [size, min, max] of fc.sample(sizes, { seed: 1, numRuns: 40, unbiased: true })) {
+    for (const [size, min, max] of await fc.sample(fc.noBias(sizes), { seed: 1, numRuns: 40 })) {
       const fits = size > 0 && size <= max && min <= max && (min === 0 || size <= min);
       const body = autoscaler(bufferOf(size, { minReplicas: min, maxReplicas: max }));
       const path = "/apis/autoscaling.agones.dev/v1/namespaces/default/fleetautoscalers?dryRun=All";

@@ -11,9 +11,7 @@ export interface PlaceError {
 
 /** What the places that did reply have said about the match. */
 export type Known =
-  | { readonly type: "nothing" }
-  | { readonly type: "running"; readonly generation: number }
-  | { readonly type: "over" };
+  { readonly type: "nothing" } | { readonly type: "running"; readonly generation: number } | { readonly type: "over" };
 
 /** The best server that a place has for a match ID. */
 interface Resolved {

@@ -3,7 +3,7 @@
  * `END_RUNS=200 npm test -- matches/local/ends.prop` tries more cases.
  */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { onTestFinished, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
@@ -268,7 +268,7 @@ const ways = fc
     fc.array(fc.constantFrom(...REUSING), { minLength: 3, maxLength: 3 }),
   )
   .map(([all, reusing]) => all.flatMap((way, at) => [...(at % 3 === 0 ? reusing.slice(at / 3, at / 3 + 1) : []), way]));
-const runs = fc.sample(fc.record({ seed: fc.noBias(fc.nat()), ways }), RUNS);
+const runs = await fc.sample(fc.record({ seed: fc.noBias(fc.nat()), ways }), { numRuns: RUNS });
 
 test.each(runs)("every end is told, never early, and with its true outcome or Unknown (seed $seed)", async (each) => {
   // The informers' backoff has jitter.

@@ -1,5 +1,5 @@
 import { getEventListeners } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -63,10 +63,10 @@ const CHANGES = {
   end: ({ metadata }: GameServer) => idle(metadata.name ?? ""),
 };
 
-test("lookups and lists show the running matches under their present names, whichever versions the watch skips", () => {
+test("lookups and lists show the running matches under their present names, whichever versions the watch skips", async () => {
   const changes = fc.array(fc.constantFrom(...(Object.keys(CHANGES) as (keyof typeof CHANGES)[])), { maxLength: 2 });
   const steps = fc.array(fc.tuple(fc.constantFrom(...SERVERS), changes), { minLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const index = new MatchIndex(new FakeClock(), () => false);
       const servers = new Map(SERVERS.map((name) => [name, idle(name)]));

@@ -202,7 +202,7 @@ class MatchAllocation {
     let server = decideConfirmed(this.#now, call.caller.hint?.server, (each) => servers.isUnused(each));
     let key = server ? chain.keyOf(server) : this.#givenKey;
     let ended: Outcome | undefined;
-    for (const tried = new Set<string>(); ; ) {
+    for (const tried = new Set<string>(); ;) {
       const outcome = await this.#send(key, server);
       if (outcome.type === "allocated" || !["SERVER_ENDED", "UNKNOWN_KEY"].includes(outcome.failure.info.reason))
         return outcome;

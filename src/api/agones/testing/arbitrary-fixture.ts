@@ -1,5 +1,5 @@
 /** Arbitrary GameServers that fit the schema's types, with odd names, missing fields, nulls and invalid quantities. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Container } from "../../core/pod.ts";
 import type { GameServer, GameServerSpec } from "../gameserver/gameserver.ts";
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import jsonpatch from "fast-json-patch";
 import { describe, expect, it } from "vitest";
 import { deepEqual } from "../equality.ts";
@@ -56,12 +56,12 @@ function replaceAsAdd(document: JsonValue, operation: JsonPatchOperation): JsonP
 }
 
 describe("diffJson and applyJsonPatch", () => {
-  it("apply(a, diff(a, b)) is b", () => {
-    fc.assert(fc.property(json, json, (a, b) => deepEqual(applyJsonPatch(a, diffJson(a, b)), b)));
+  it("apply(a, diff(a, b)) is b", async () => {
+    await fc.assert(fc.property(json, json, (a, b) => deepEqual(applyJsonPatch(a, diffJson(a, b)), b)));
   });
 
-  it("round-trip 64-bit integers and prototype names through JSON", () => {
-    fc.assert(
+  it("round-trip 64-bit integers and prototype names through JSON", async () => {
+    await fc.assert(
       fc.property(exact, exact, (a, b) => {
         const wire = parseJson(stringifyJson(diffJson(a, b))) as unknown as JsonPatchOperation[];
         return stringifyJson(applyJsonPatch(a, wire)) === stringifyJson(b) || deepEqual(applyJsonPatch(a, wire), b);
@@ -69,8 +69,8 @@ describe("diffJson and applyJsonPatch", () => {
     );
   });
 
-  it("never mutate their inputs", () => {
-    fc.assert(
+  it("never mutate their inputs", async () => {
+    await fc.assert(
       fc.property(json, fc.array(operation, { maxLength: 4 }), (document, operations) => {
         const before = JSON.stringify([document, operations]);
         try {
@@ -83,9 +83,9 @@ describe("diffJson and applyJsonPatch", () => {
     );
   });
 
-  it("agree with an independent implementation on single operations", () => {
+  it("agree with an independent implementation on single operations", async () => {
     let applied = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(json, operation, (document, each) => {
         // Exclude known differences: the reference implementation treats scalars and the root differently, reads an
         // empty token as index 0, and lets `-` name an existing item.
@@ -142,8 +142,8 @@ describe("applyMergePatch", () => {
     expect(Object.getPrototypeOf(merged)).toBe(Object.prototype);
   });
 
-  it("is idempotent", () => {
-    fc.assert(
+  it("is idempotent", async () => {
+    await fc.assert(
       fc.property(json, json, (target, patch) => {
         const once = applyMergePatch(target, patch);
         expect(applyMergePatch(once, patch)).toEqual(once);

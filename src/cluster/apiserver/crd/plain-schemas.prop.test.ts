@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { defaultErrors } from "./default-rules.ts";
@@ -55,9 +55,9 @@ const errorsOf = (root: JsonObject, plain: ReadonlySet<JsonObject>) => [
   ...schemaErrors(root, "schema", plain),
 ];
 
-test("skipping plain subschemas does not change the reported errors", () => {
+test("skipping plain subschemas does not change the reported errors", async () => {
   let skipped = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(schema(2), (below) => {
       const root = { type: "object", properties: { spec: below, list: { type: "array", items: below } } };
       const plain = plainSchemas(root);

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeProtobuf } from "./decode.ts";
 import { ProtobufError } from "./wire.ts";
@@ -23,8 +23,8 @@ function attempt(bytes: Uint8Array): object | undefined {
 }
 
 describe("decodeProtobuf on hostile bytes", () => {
-  it("throws only ProtobufError for random bytes, with or without the magic prefix", () => {
-    fc.assert(
+  it("throws only ProtobufError for random bytes, with or without the magic prefix", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(attempt(bytes)).toBeUndefined();
         attempt(Buffer.concat([Buffer.from("k8s\0"), bytes]));
@@ -32,17 +32,17 @@ describe("decodeProtobuf on hostile bytes", () => {
     );
   });
 
-  it("decodes a truncated body or throws ProtobufError", () => {
-    fc.assert(
+  it("decodes a truncated body or throws ProtobufError", async () => {
+    await fc.assert(
       fc.property(body, fc.double({ min: 0, max: 1, noNaN: true }), (bytes, part) => {
         attempt(bytes.subarray(0, Math.floor(part * bytes.length)));
       }),
     );
   });
 
-  it("decodes a corrupted body or throws ProtobufError", () => {
+  it("decodes a corrupted body or throws ProtobufError", async () => {
     const change = fc.tuple(fc.nat(), fc.nat(255));
-    fc.assert(
+    await fc.assert(
       fc.property(body, fc.array(change, { minLength: 1, maxLength: 4 }), (bytes, changes) => {
         const changed = new Uint8Array(bytes);
         for (const [at, value] of changes) changed[at % changed.length] = value;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import { compileSchema } from "./compile.ts";
@@ -68,8 +68,8 @@ const text = (each: unknown) =>
 const check = (predicate: (spec: JsonObject, given: JsonObject) => void) =>
   fc.assert(fc.property(schema, object, predicate), { numRuns: 500 });
 
-test("pruning is idempotent", () => {
-  check((spec, given) => {
+test("pruning is idempotent", async () => {
+  await check((spec, given) => {
     const { prune } = compile(spec);
     const once = prune(given);
     const twice = prune(once.object);
@@ -78,16 +78,16 @@ test("pruning is idempotent", () => {
   });
 });
 
-test("defaulting is idempotent", () => {
-  check((spec, given) => {
+test("defaulting is idempotent", async () => {
+  await check((spec, given) => {
     const { applyDefaults } = compile(spec);
     const once = applyDefaults(given);
     expect(applyDefaults(once)).toBe(once);
   });
 });
 
-test("pruning, defaulting and validation neither throw nor mutate their input", () => {
-  check((spec, given) => {
+test("pruning, defaulting and validation neither throw nor mutate their input", async () => {
+  await check((spec, given) => {
     const before = text(given);
     const compiled = compile(spec);
     compiled.prune(given);
@@ -130,10 +130,10 @@ function valueFor({
   return fc.constant(scalars[String(type)] ?? 7);
 }
 
-test("defaulting leaves a valid object valid", () => {
+test("defaulting leaves a valid object valid", async () => {
   let valid = 0;
   const pair = schema.chain((spec) => fc.tuple(fc.constant(spec), valueFor(spec)));
-  fc.assert(
+  await fc.assert(
     fc.property(pair, ([spec, given]) => {
       const compiled = compile(spec);
       const { object: pruned } = compiled.prune({ spec: given });

@@ -28,7 +28,7 @@ export async function lastBytes(file: string, maxBytes: number): Promise<{ bytes
   const size = await parts.size();
   const start = Math.max(parts.start, size - maxBytes);
   const pieces: Buffer[] = [];
-  for (let offset = start; offset < size; ) {
+  for (let offset = start; offset < size;) {
     const piece = await parts.read(offset, size - offset);
     if (piece.length === 0) break;
     pieces.push(piece);

@@ -105,7 +105,7 @@ export async function* stampLines(
   for await (const chunk of chunks) {
     const { offset, bytes } = chunk;
     const parts: Buffer[] = [];
-    for (let start = 0; start < bytes.length; ) {
+    for (let start = 0; start < bytes.length;) {
       const newline = bytes.indexOf(NEWLINE, start);
       const end = newline < 0 ? bytes.length : newline + 1;
       if (lineBegins) parts.push(Buffer.from(`${new Date(timeAt(offset + start)).toISOString()} `));

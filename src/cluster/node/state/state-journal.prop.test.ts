@@ -9,7 +9,7 @@ import files, { type FileHandle } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { onTestFinished, test, vi } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { readJournal, StateJournal } from "./state-journal.ts";
@@ -302,7 +302,7 @@ test("no acknowledged change is lost, and the journal works again as soon as the
   const pretend = (value: string) => void Object.defineProperty(process, "platform", { value });
   onTestFinished(() => pretend(platform));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60, size: "max" }), fc.boolean(), async (steps, isWindows) => {
+    fc.property(fc.array(step, { maxLength: 60, size: "max" }), fc.boolean(), async (steps, isWindows) => {
       const root = mkdtempSync(join(parent, "run-"));
       const run = new Run(disk, root);
       const flush: Step = { do: "flush" };
@@ -317,6 +317,6 @@ test("no acknowledged change is lost, and the journal works again as soon as the
         vi.clearAllMocks();
       }
     }),
-    { numRuns: RUNS, unbiased: true },
+    { numRuns: RUNS, plugins: [fc.unbiased()] },
   );
 });

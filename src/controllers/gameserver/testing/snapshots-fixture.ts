@@ -1,5 +1,5 @@
 /** Any GameServer with any Pod and any node, however unlikely. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { generic } from "#api/agones/cloud-product/generic.ts";
 import { gkeAutopilot, HOST_PORT_ANNOTATION } from "#api/agones/cloud-product/gke-autopilot.ts";
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";

@@ -81,7 +81,7 @@ async function resultOf(step: Calls["steps"][string] | undefined, words: readonl
 
 /** Polls until there is a value. */
 async function until<T>(check: () => T | undefined | Promise<T | undefined>): Promise<T | "too late"> {
-  for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline; ) {
+  for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline;) {
     const found = await check();
     if (found !== undefined) return found;
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
