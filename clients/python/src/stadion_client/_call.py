@@ -46,7 +46,7 @@ MAX_TURN = 8
 # When endpoints fail in different ways, the caller gets the first of these.
 PRECEDENCE = (NoServerError, OverloadedError, UnavailableError, InvalidRequestError, NotAuthorizedError)
 
-Body = dict[str, Any]
+type Body = dict[str, Any]
 
 
 def unsupported(endpoint: Endpoint, feature: str, effect: str) -> AllocatorError:
@@ -341,7 +341,7 @@ class Call:
             body["confirm"] = True
         try:
             response = await endpoint.send(json.dumps(body).encode(), path, limit, self._cancel, self._header(wait))
-        except (CancelledError, asyncio.CancelledError):
+        except CancelledError, asyncio.CancelledError:
             self._unknown[endpoint] = OutcomeUnknownError("the call was cancelled"), endpoint, self.key.value
             raise
         except TransportError as failure:

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from .errors import InvalidRequestError, check
 
-File = str | os.PathLike[str] | None
+type File = str | os.PathLike[str] | None
 
 
 class Credentials:

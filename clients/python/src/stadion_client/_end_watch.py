@@ -52,7 +52,7 @@ class Fatal(NamedTuple):
     error: BaseException
 
 
-WatchEvent = End | Problem | Checked | LookedUp | Fatal
+type WatchEvent = End | Problem | Checked | LookedUp | Fatal
 
 
 def _warn(error: Exception, about: MatchName) -> None:
@@ -81,7 +81,7 @@ class EndWatch:
         self._checking: set[Place] = set()
         self._looking_up: set[Place] = set()
 
-    async def run(self) -> AsyncGenerator[Match, None]:
+    async def run(self) -> AsyncGenerator[Match]:
         try:
             while self._goes_on():
                 round_end = time.monotonic() + ROUND
@@ -201,7 +201,7 @@ class EndWatch:
             )
             future.add_done_callback(finish)
 
-    def _keep(self, task: "asyncio.Future[Any]") -> "asyncio.Future[Any]":
+    def _keep(self, task: asyncio.Future[Any]) -> asyncio.Future[Any]:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         task.add_done_callback(lambda _: self._wake())

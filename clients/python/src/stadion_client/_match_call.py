@@ -47,7 +47,7 @@ WRITES = ("confirm", "end", "join")
 UNKNOWN, ENDED, RUNNING = range(3)
 OUTAGES = (UnavailableError, OutcomeUnknownError, OverloadedError)
 
-Answer = tuple[Body, Endpoint]
+type Answer = tuple[Body, Endpoint]
 
 
 @dataclass(frozen=True)
@@ -157,7 +157,7 @@ async def _current_servers(question: Question, context: Context) -> list[Answer]
         current = [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
         # An ended match has a nonce if its call returned it after a failover.
         # It outranks the servers that the call has leaked.
-        servers = [server for body, _ in found for server in body.get("servers") or []]
+        servers: list[Body] = [*(body.get("servers") or []) for body, _ in found]
         over = {each["nonce"] for each in servers if each.get("state") == "Ended" and each.get("nonce")}
         if any(body.get("nonce") not in over for body, _ in current):
             return current

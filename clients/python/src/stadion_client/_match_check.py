@@ -3,6 +3,7 @@
 import random
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import batched
 from typing import NamedTuple
 
 from ._call import Body, Context
@@ -34,14 +35,12 @@ class MatchCheck:
 
     async def run(self, match_uids: Sequence[str]) -> CheckResult:
         """Without matches, it still finds out whether the endpoints accept the call."""
-        starts = range(0, max(1, len(match_uids)), MAX_MATCHES_PER_REQUEST)
-        batches = [match_uids[at : at + MAX_MATCHES_PER_REQUEST] for at in starts]
+        batches = list(batched(match_uids, MAX_MATCHES_PER_REQUEST, strict=False)) or [()]
         checked: list[CheckResult] = []
-        for at in range(0, len(batches), CONCURRENT_REQUESTS):
-            wave = batches[at : at + CONCURRENT_REQUESTS]
+        for wave in batched(batches, CONCURRENT_REQUESTS, strict=False):
             checked += await at_once([self._check_batch(each) for each in wave], self._context.cancel)
         failures = checked[0].failures if all(each.failures for each in checked) else []
-        return CheckResult([match_uid for each in checked for match_uid in each.missing], failures)
+        return CheckResult([*each.missing for each in checked], failures)
 
     async def look_up(self, missing: Sequence[str]) -> None:
         """Only a call for one match may conclude from absence. A random choice starves none."""

@@ -42,7 +42,7 @@ async def ask_for_page(request: Body, clusters: Sequence[Context]) -> MatchPage:
             if not end or _position(match) <= end:
                 by_position.setdefault(_position(match), match)
     positions = sorted(by_position)[: request.get("pageSize") or DEFAULT_PAGE_SIZE]
-    unreachable = [each for page, _ in pages for each in page.get("unreachable", ())] + [it.endpoint for it in failures]
+    unreachable = [*page.get("unreachable", ()) for page, _ in pages] + [it.endpoint for it in failures]
     return MatchPage(
         matches=[by_position[each] for each in positions],
         next_page_token=positions[-1] if len(positions) < len(by_position) else end,

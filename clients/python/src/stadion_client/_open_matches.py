@@ -14,7 +14,7 @@ from .results import Server
 MAX_NAME_LENGTH = 255
 NAMES = tuple(MatchName.__annotations__)
 
-Report = Callable[[Exception, MatchName], None]
+type Report = Callable[[Exception, MatchName], None]
 
 
 class Place(NamedTuple):

@@ -65,7 +65,7 @@ class Transport:
             else:
                 status, fields, text = await within(self._streams.send(path, body, headers, context, progress), limit)
         except _FAILURES as error:
-            is_timeout = isinstance(error, TimeoutError | asyncio.TimeoutError)
+            is_timeout = isinstance(error, TimeoutError)
             # A cut connection, or silence on all of them, suggests that the idle ones are dead too.
             # An allocator that is only slow keeps them, because new handshakes would slow it further.
             if (progress.is_connected and not is_timeout) or self._responses.has_stopped(started):
@@ -136,7 +136,7 @@ class Transport:
                 self._idle.pop()[0].close()
 
 
-_FAILURES = (OSError, ValueError, EOFError, http.client.HTTPException, asyncio.TimeoutError, asyncio.LimitOverrunError)
+_FAILURES = (OSError, ValueError, EOFError, http.client.HTTPException, asyncio.LimitOverrunError)
 _DISCONNECTS = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
 
 
@@ -194,7 +194,7 @@ def _redact(text: str, token: str | None) -> str:
 def _parse(text: bytes, token: str | None) -> dict[str, Any] | None:
     try:
         body = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if not isinstance(body, dict):
         return None

@@ -5,11 +5,9 @@ import threading
 from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import Future
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from .errors import CancelledError
-
-T = TypeVar("T")
 
 
 class Cancellation:
@@ -51,7 +49,7 @@ async def sleep(seconds: float, cancel: Cancellation | None) -> None:
         await asyncio.sleep(seconds)
 
 
-def start_thread(work: Callable[[], T]) -> "Future[T]":
+def start_thread[T](work: Callable[[], T]) -> Future[T]:
     """Unlike an executor, it never queues the work and does not delay the program's exit."""
     future: Future[T] = Future()
     future.set_running_or_notify_cancel()
@@ -66,7 +64,7 @@ def start_thread(work: Callable[[], T]) -> "Future[T]":
     return future
 
 
-def run_blocking(call: Coroutine[Any, Any, T]) -> T:
+def run_blocking[T](call: Coroutine[Any, Any, T]) -> T:
     """The client's rules are coroutines. Given a Cancellation they block and never suspend, so they need no loop."""
     try:
         call.send(None)
@@ -75,7 +73,7 @@ def run_blocking(call: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a blocking call was suspended")
 
 
-async def at_once(calls: Sequence[Coroutine[Any, Any, T]], cancel: Cancellation | None) -> list[T]:
+async def at_once[T](calls: Sequence[Coroutine[Any, Any, T]], cancel: Cancellation | None) -> list[T]:
     """Runs the calls concurrently: on threads if they block, and otherwise on asyncio."""
     if not cancel:
         return await asyncio.gather(*calls)

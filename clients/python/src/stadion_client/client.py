@@ -1,9 +1,6 @@
 """The client."""
 
-from __future__ import annotations
-
 import ipaddress
-import sys
 import threading
 import time
 import warnings
@@ -20,7 +17,7 @@ from collections.abc import (
 )
 from contextlib import aclosing, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Self, Unpack, cast
 from urllib.parse import urlsplit
 
 from ._call import MAX_LOADS, Body, Call, Context, KnownServer, Trail
@@ -39,15 +36,10 @@ from .errors import AllocatorError, CancelledError, MatchNotFoundError, Unavaila
 from .model import MatchFilter, MatchName, Request, Seats
 from .results import Allocation, EndResult, Match, MatchPage, Server, to_allocation, to_match
 
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-elif sys.version_info >= (3, 11):
-    from typing import Self, Unpack
-
 MAX_TIMEOUT = 86_400
 MAX_MATCHES = 10_000
 
-Named = Server | Mapping[str, Any] | None
+type Named = Server | Mapping[str, Any] | None
 """A result, also as the dictionary from `dataclasses.asdict()`, or the fields of MatchName."""
 
 
@@ -207,7 +199,7 @@ class AllocatorClient:
         matches = self._list(where, timeout, cancel or Cancellation())
         with suppress(StopAsyncIteration):
             while True:
-                yield run_blocking(matches.__anext__())
+                yield run_blocking(anext(matches))
 
     def list_matches_async(self, *, timeout: float | None = None, **where: Unpack[MatchFilter]) -> AsyncIterator[Match]:
         return self._list(where, timeout, None)
@@ -235,7 +227,7 @@ class AllocatorClient:
         on_error: Callable[[Exception, MatchName], None] | None = None,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
-    ) -> Generator[Match, None, None]:
+    ) -> Generator[Match]:
         """The ends of the stored results that `open_matches` returns. Needs the permission `read`.
 
         It calls `open_matches` twice a second, and repeats an end until its match is left out. It raises only if every
@@ -251,7 +243,7 @@ class AllocatorClient:
         try:
             with suppress(StopAsyncIteration):
                 while True:
-                    yield run_blocking(ends.__anext__())
+                    yield run_blocking(anext(ends))
         finally:
             run_blocking(ends.aclose())
 
@@ -261,7 +253,7 @@ class AllocatorClient:
         *,
         on_error: Callable[[Exception, MatchName], None] | None = None,
         timeout: float | None = None,
-    ) -> AsyncGenerator[Match, None]:
+    ) -> AsyncGenerator[Match]:
         """`open_matches` can be a coroutine function, which is cancelled after `timeout`."""
         return self._ended(open_matches, on_error, timeout, None)
 
@@ -384,7 +376,7 @@ class AllocatorClient:
 
     async def _list(
         self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None
-    ) -> AsyncGenerator[Match, None]:
+    ) -> AsyncGenerator[Match]:
         request = to_list_request(where, self._namespace)
         clusters = self._clusters()
         # Clusters with policies also list each other's matches.
@@ -421,7 +413,7 @@ class AllocatorClient:
 
     async def _ended(
         self, read: Callable[[], Any], on_error: Report | None, timeout: float | None, cancel: Cancellation | None
-    ) -> AsyncGenerator[Match, None]:
+    ) -> AsyncGenerator[Match]:
         check(callable(read), "ended_matches needs a function that returns the open matches")
         context = self._context(self._endpoints, self._same_cluster, timeout, cancel)
         watch = EndWatch(read, self._namespace, context, on_error)

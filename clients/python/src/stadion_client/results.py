@@ -10,10 +10,11 @@ from .cancellation import Cancellation, run_blocking
 from .errors import InvalidRequestError
 from .model import Address, Counter, List
 
+# Not `type` statements, which would hide the values from `typing.get_args()`.
 EndResult = Literal["Ended", "AlreadyEnded", "NotFound"]
 Outcome = Literal["Completed", "Failed", "Disrupted", "Cancelled", "Unknown"]
 StopResult = Literal["Stopping", "Clean", "Failed", "Unknown", "None"]
-Confirm = Callable[[float | None, Cancellation | None], Coroutine[Any, Any, None]]
+type Confirm = Callable[[float | None, Cancellation | None], Coroutine[Any, Any, None]]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,10 +63,10 @@ class Allocation(Server):
     def __getstate__(self) -> dict[str, Any]:
         return {**vars(self), "_confirm": None}
 
-    def __copy__(self) -> "Allocation":
+    def __copy__(self) -> Allocation:
         return self
 
-    def __deepcopy__(self, memo: dict[int, Any]) -> "Allocation":
+    def __deepcopy__(self, memo: dict[int, Any]) -> Allocation:
         return Allocation(**deepcopy(vars(self), memo))
 
     def confirm(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:

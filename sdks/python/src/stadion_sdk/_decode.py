@@ -3,14 +3,13 @@
 import json
 import re
 from dataclasses import fields, is_dataclass
-from typing import Any, TypeVar, cast, get_args, get_origin
+from typing import Any, cast, get_args, get_origin
 
 from .errors import Code, SdkError
 
 MAX_MESSAGE_BYTES = 16 * 1024 * 1024
 
-T = TypeVar("T")
-Fields = dict[str, object]
+type Fields = dict[str, object]
 
 
 def malformed(reason: object) -> SdkError:
@@ -29,7 +28,7 @@ def parse(data: bytes) -> Fields:
     return value
 
 
-def decode(kind: type[T], value: object) -> T:
+def decode[T](kind: type[T], value: object) -> T:
     """Converts a JSON value to a scalar, list, dict or dataclass. None becomes the zero value."""
     return cast(T, _convert(kind, value))
 

@@ -5,6 +5,7 @@ import math
 import os
 import threading
 from collections.abc import Callable
+from typing import Self
 
 from ._decode import decode
 from ._transport import MAX_BACKOFF, Operation, Transport
@@ -31,7 +32,7 @@ class AgonesSDK:
         self.alpha = Alpha(self._transport)
         self.beta = Beta(self._transport)
 
-    def __enter__(self) -> "AgonesSDK":
+    def __enter__(self) -> Self:
         self.connect()
         return self
 

@@ -19,7 +19,7 @@ import stadion_client as stadion
 objects: dict[int, Any] = {}
 cancellations: dict[int, Callable[[], object]] = {}
 is_blocking: dict[int, bool] = {}
-tasks: set["asyncio.Task[None]"] = set()
+tasks: set[asyncio.Task[None]] = set()
 output = threading.Lock()
 
 
@@ -129,7 +129,7 @@ async def follow(client: stadion.AllocatorClient, number: int, command: dict[str
         cancellation = stadion.Cancellation()
         cancellations[number] = cancellation.cancel
         return await asyncio.to_thread(blocking, cancellation)
-    cancellations[number] = cast("asyncio.Task[None]", asyncio.current_task()).cancel
+    cancellations[number] = cast(asyncio.Task[None], asyncio.current_task()).cancel
     async for end in client.ended_matches_async(read, on_error=on_error):
         send(end=describe(end))
         await asyncio.sleep(command["consumeMs"] / 1000)

@@ -8,7 +8,7 @@ from dataclasses import asdict
 
 from stadion_sdk import AgonesSDK, GameServer, SdkError
 
-Commands = dict[str, Callable[..., object]]
+type Commands = dict[str, Callable[..., object]]
 output_lock = threading.Lock()
 
 
