@@ -25,6 +25,15 @@ test.runIf(isSelected("client-python"))(
   },
 );
 
+test.runIf(isSelected("client-python"))(
+  "client-python: a response that arrives in time counts, even if the event loop is blocked past the deadline",
+  { timeout: BUILD_TIMEOUT_MS },
+  async () => {
+    const workspace = new Workspace("client-python");
+    expect(await workspace.run(await withPythonClient(workspace, "blocked_loop.py"))).toBe("a\n");
+  },
+);
+
 for (const [id, { build }] of Object.entries(SNIPPETS))
   describe.runIf(isSelected(id))(id, () => {
     const workspace = new Workspace(id);

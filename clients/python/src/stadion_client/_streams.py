@@ -17,8 +17,8 @@ MAX_IDLE = 256
 MAX_RESPONSE_BYTES = 16 << 20
 TOO_LARGE = "the response is incomplete, or larger than 16 MiB"
 
-Reply = tuple[int, http.client.HTTPMessage, bytes]
-_Idle = list[tuple[asyncio.StreamReader, asyncio.StreamWriter, ssl.SSLContext, float]]
+type Reply = tuple[int, http.client.HTTPMessage, bytes]
+type _Idle = list[tuple[asyncio.StreamReader, asyncio.StreamWriter, ssl.SSLContext, float]]
 
 
 @dataclass
@@ -100,7 +100,7 @@ class Streams:
 
 
 async def within(request: Coroutine[Any, Any, Reply], seconds: float) -> Reply:
-    """Before Python 3.12, `asyncio.wait_for()` loses a cancellation that arrives as the request ends."""
+    """Unlike `asyncio.timeout()`, it keeps a response that arrived while the loop was blocked past the deadline."""
     task = asyncio.create_task(request)
     task.add_done_callback(lambda _: task.cancelled() or task.exception())
     try:
