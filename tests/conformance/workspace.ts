@@ -69,7 +69,8 @@ export class Workspace {
    */
   async python(requirements: string): Promise<string> {
     const source = join(ROOT, requirements);
-    const link = join(CACHE, "conformance", `venv-${digest(readFileSync(source))}`);
+    const version = await this.run(["python3", "--version"]);
+    const link = join(CACHE, "conformance", `venv-${digest(version + readFileSync(source, "utf8"))}`);
     if (!existsSync(link)) {
       const folder = mkdtempSync(`${link}-`);
       try {

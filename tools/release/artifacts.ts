@@ -38,7 +38,10 @@ const HELM = existsSync(tool("helm")) ? tool("helm") : "helm";
 const GIT: Toolchain = { name: "git and a clone", probe: ["git", "-C", ROOT, "rev-parse", "HEAD"] };
 const NPM: Toolchain = { name: "npm", probe: ["npm", "--version"] };
 const DOTNET_SDK: Toolchain = { name: "the .NET 8 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV };
-const PYTHON: Toolchain = { name: "Python 3 with venv", probe: ["python3", "-c", "import ensurepip, venv"] };
+const PYTHON: Toolchain = {
+  name: "Python 3.15 with venv",
+  probe: ["python3", "-c", "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))"],
+};
 
 export const PARTS: Readonly<Record<string, Part>> = {
   npm: { needs: [NPM], build: packNpm },
