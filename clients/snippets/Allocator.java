@@ -1,23 +1,7 @@
-import java.io.IOException;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HexFormat;
-import java.util.List;
-import java.util.Set;
-import java.util.UUID;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
+import module java.base;
+import module java.net.http;
 
-/** Allocates from Stadion, with Java 17 or later. Not for Agones, where a repeat takes a second server. */
+/** Allocates from Stadion, with Java 25 or later. Not for Agones, where a repeat takes a second server. */
 public record Allocator(HttpClient http, URI url, String token) {
   private static final Set<String> RETRIED = Set.of("OVERLOADED", "CONTENTION", "UNAVAILABLE", "OUTCOME_UNKNOWN");
 
@@ -103,7 +87,7 @@ public record Allocator(HttpClient http, URI url, String token) {
   private static String field(String json, String name) {
     Pattern pattern = Pattern.compile("\"" + Pattern.quote(name) + "\"\\s*:\\s*\"([^\"]*)\"");
     List<String> values = pattern.matcher(json).results().map(found -> found.group(1)).distinct().toList();
-    return values.size() == 1 ? values.get(0) : "";
+    return values.size() == 1 ? values.getFirst() : "";
   }
 
   private static String digest(String text) {
