@@ -11,40 +11,26 @@ export type Credentials = Required<ClientTls>;
 
 /** The name of the server that the test allocators return. */
 export const SERVER_NAME = "arena";
-const MAVEN_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
 const workspace = new Workspace("matchmakers");
 
-/** Runs `install` unless it has succeeded for the current content of `manifest`. */
-async function installOnce(manifest: string, install: (file: string) => Promise<unknown>): Promise<void> {
-  const [file, installed] = [join(import.meta.dirname, manifest), workspace.path(manifest.replace("/", "-"))];
-  if (existsSync(installed) && readFileSync(installed).equals(readFileSync(file))) return;
-  await install(file);
-  copyFileSync(file, installed);
-}
-
 async function buildPython(): Promise<Command> {
-  const python = workspace.path("python/bin/python");
-  await installOnce("python/requirements.txt", async (file) => {
-    const packages = ["--override-channels", "--channel=conda-forge", "python=3.13", "pip"];
-    await workspace.run(["micromamba", "create", "--yes", `--prefix=${workspace.path("python")}`, ...packages]);
-    await workspace.run([python, "-m", "pip", "install", "--requirement", file]);
-  });
+  const python = await workspace.python("tests/kubernetes/matchmakers/python/requirements.txt");
   return [python, join(import.meta.dirname, "python/allocate.py")];
 }
 
+/** Runs Maven, unless it has succeeded for the current pom.xml. */
+async function installJars(): Promise<void> {
+  const [pom, installed] = [join(import.meta.dirname, "java/pom.xml"), workspace.path("java-pom.xml")];
+  if (existsSync(installed) && readFileSync(installed).equals(readFileSync(pom))) return;
+  rmSync(workspace.path("jars"), { recursive: true, force: true });
+  const goals = ["enforcer:enforce", "dependency:copy-dependencies"];
+  await workspace.run(["mvn", "--batch-mode", "--file", pom, ...goals, `-DoutputDirectory=${workspace.path("jars")}`]);
+  copyFileSync(pom, installed);
+}
+
 async function buildJava(): Promise<Command> {
-  await installOnce("java/pom.xml", (file) => {
-    rmSync(workspace.path("jars"), { recursive: true, force: true });
-    return workspace.run([
-      "mvn",
-      "--batch-mode",
-      "--file",
-      file,
-      MAVEN_GOAL,
-      `-DoutputDirectory=${workspace.path("jars")}`,
-    ]);
-  });
+  await installJars();
   const classPath = ["-cp", [workspace.path("classes"), workspace.path("jars/*")].join(delimiter)];
   await workspace.run(["javac", ...classPath, "-d", "classes", join(import.meta.dirname, "java/Allocate.java")]);
   return ["java", "-XX:TieredStopAtLevel=1", ...classPath, "Allocate"];

@@ -11,7 +11,7 @@ import grpc
 address, folder = sys.argv[1], Path(sys.argv[2])
 
 context = ssl.create_default_context(cafile=folder / "ca.crt")
-assert context.verify_flags & ssl.VERIFY_X509_STRICT, "Python 3.13 or later is required"
+assert context.verify_flags & ssl.VERIFY_X509_STRICT
 context.load_cert_chain(folder / "client.crt", folder / "client.key")
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
 with opener.open(f"https://{address}/gameserverallocation", b'{"namespace":"default"}') as response:
