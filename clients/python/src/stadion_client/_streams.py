@@ -60,7 +60,8 @@ class Streams:
                 if self.is_closed:
                     loop.call_soon_threadsafe(task.cancel)
                 for _, writer, _, _ in idle[:]:
-                    loop.call_soon_threadsafe(writer.transport.abort)
+                    # A writer that is freed before its transport closes gives a ResourceWarning.
+                    loop.call_soon_threadsafe(lambda it: it.transport.abort(), writer)
             idle.clear()
 
     def _idle(self) -> _Idle:

@@ -1,6 +1,7 @@
 """Blocks the event loop from the arrival of a response until after the call's deadline, and prints the result."""
 
 import asyncio
+import sys
 import time
 from contextlib import closing
 
@@ -25,4 +26,6 @@ async def main() -> None:
             print((await client.allocate_async(fleet="arena", timeout=TIMEOUT)).name)
 
 
+# A ResourceWarning must show in the output.
+sys.unraisablehook = print
 asyncio.run(main())
