@@ -34,7 +34,8 @@ class Status {
 
   bool ok() const { return code_ == StatusCode::OK; }
   StatusCode error_code() const { return code_; }
-  std::string error_message() const { return message_; }
+  /// Returns a copy, as gRPC does, so that the message can outlive a temporary Status.
+  std::string error_message() const { return std::string(message_); }
 
  private:
   StatusCode code_ = StatusCode::OK;

@@ -99,11 +99,9 @@ static void Execute(UAgonesSubsystem& Sdk, const std::string& Command, const std
 	if (Command == "set-capacity")
 		return Sdk.SetCounterCapacity(A, std::stoll(B), Done, Fail);
 	if (Command == "values")
-		return Sdk.GetList(
-			A, [](const FList& List) { Reply(ToJson(List.Values)); }, Fail);
+		return Sdk.GetList(A, [](const FList& List) { Reply(ToJson(List.Values)); }, Fail);
 	if (Command == "length")
-		return Sdk.GetList(
-			A, [](const FList& List) { Reply(List.Values.Num()); }, Fail);
+		return Sdk.GetList(A, [](const FList& List) { Reply(List.Values.Num()); }, Fail);
 	if (Command == "contains")
 		return Sdk.GetList(A, Contains, Fail);
 	if (Command == "append")
@@ -117,8 +115,7 @@ static void Execute(UAgonesSubsystem& Sdk, const std::string& Command, const std
 	if (Command == "player-connect")
 		return Sdk.PlayerConnect(A, Connected, Fail);
 	if (Command == "player-disconnect")
-		return Sdk.PlayerDisconnect(
-			A, [](const auto& Response) { Reply(Response.bDisconnected); }, Fail);
+		return Sdk.PlayerDisconnect(A, [](const auto& Response) { Reply(Response.bDisconnected); }, Fail);
 	if (Command == "player-connected")
 		return Sdk.IsPlayerConnected(A, Connected, Fail);
 	if (Command == "players")

@@ -47,8 +47,7 @@ static void RunLifecycle(UAgonesSubsystem& Sdk)
 	List.Capacity = 3;
 	List.Values.Add("replaced");
 	bool bUpdated = false;
-	Sdk.UpdateList(
-		"players", List, [&](const auto&) { bUpdated = true; }, [](const auto&) { std::abort(); });
+	Sdk.UpdateList("players", List, [&](const auto&) { bUpdated = true; }, [](const auto&) { std::abort(); });
 	FTSTicker::GetCoreTicker().Tick(600);
 	FGameThread::RunUntil(bUpdated);
 	Sdk.Shutdown({}, {});
