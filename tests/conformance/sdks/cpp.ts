@@ -15,7 +15,8 @@ export const sdk: Sdk = {
   },
   checks: {
     format: (workspace) => checkCppFormat(workspace, "cpp"),
-    lint: (workspace) => cppcheck(workspace, "-Isdks/cpp/include", "sdks/cpp/src", "sdks/cpp/example/main.cc"),
+    lint: (workspace) =>
+      cppcheck(workspace, "--std=c++23", "-Isdks/cpp/include", "sdks/cpp/src", "sdks/cpp/example/main.cc"),
   },
   tests: {
     "can be shared, closed and destroyed while in use": (workspace, env) =>

@@ -46,6 +46,7 @@ export const sdk: Sdk = {
     lint: (workspace) =>
       cppcheck(
         workspace,
+        "--std=c++17",
         `--include=${DRIVER}/engine/Objects.h`,
         `--suppress=*:${DRIVER}/*`,
         "-Isdks/unreal/Agones/Source/Agones/Public",

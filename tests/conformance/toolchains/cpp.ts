@@ -1,18 +1,23 @@
 /** Builds and checks C++ code. */
-import { globSync } from "node:fs";
+import { existsSync, globSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { ROOT, type Workspace } from "../workspace.ts";
 
-/** Pinned, because each version adds warnings. */
-const CXX = process.env.CXX || "g++-12";
+/** `.ci/setup-native-sdks` pins the version of `g++`, because each version adds warnings. */
+const CXX = process.env.CXX || "g++";
 
 /** Builds a CMake project in `build/NAME` with warnings as errors, and returns that folder. */
 export async function cmake(workspace: Workspace, source: string, name: string, flags = ""): Promise<string> {
   const folder = workspace.path("build", name);
+  // CMake ignores CXX in a folder that it has already configured.
+  const marker = join(folder, `compiler-${encodeURIComponent(CXX)}`);
+  if (!existsSync(marker)) rmSync(folder, { recursive: true, force: true });
   const options = [
     `-DCMAKE_INSTALL_PREFIX=${workspace.path("prefix")}`,
     `-DCMAKE_CXX_FLAGS=-Wall -Wextra -Wshadow -Werror ${flags}`,
   ];
   await workspace.run(["cmake", "-S", workspace.copy(source, name), "-B", folder, ...options], { env: { CXX } });
+  writeFileSync(marker, "");
   await workspace.run(["cmake", "--build", folder]);
   return folder;
 }
@@ -29,6 +34,6 @@ export async function checkCppFormat(workspace: Workspace, id: string): Promise<
 }
 
 export async function cppcheck(workspace: Workspace, ...args: readonly string[]): Promise<void> {
-  const flags = ["--enable=warning,performance,portability", "--std=c++17", "--error-exitcode=1", "--quiet"];
+  const flags = ["--enable=warning,performance,portability", "--error-exitcode=1", "--quiet"];
   await workspace.run(["cppcheck", ...flags, ...args], { cwd: ROOT });
 }

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(driver LANGUAGES CXX)
 
 find_package(nlohmann_json REQUIRED)
@@ -22,6 +22,7 @@ stand_in(Network GenericPlatform/GenericPlatformHttp HttpModule Interfaces/IHttp
 set(module ../package/Agones/Source/Agones)
 file(GLOB sources ${module}/Private/*.cpp ../package/example/*.cpp *.cpp)
 add_executable(driver ${sources})
+# Unreal Engine 5.0 compiles plugins as C++17.
 set_target_properties(driver PROPERTIES CXX_STANDARD 17 UNITY_BUILD ON)
 target_include_directories(driver PRIVATE . ${CMAKE_BINARY_DIR}/include ${module}/Public ../package/example)
 target_link_libraries(driver PRIVATE httplib::httplib nlohmann_json::nlohmann_json Threads::Threads)
