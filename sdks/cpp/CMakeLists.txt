@@ -1,5 +1,10 @@
-cmake_minimum_required(VERSION 3.15)
+cmake_minimum_required(VERSION 4.4)
 project(agones VERSION 0.12.0 DESCRIPTION "Stadion's game server SDK" LANGUAGES CXX)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "The SDK needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+    "Set CXX to a newer compiler, and run cmake again with --fresh.")
+endif()
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
@@ -9,8 +14,9 @@ find_package(nlohmann_json 3.11 REQUIRED)
 include(cmake/agonesHttplib.cmake)
 
 add_library(agones STATIC src/client.cc src/http.cc src/json.cc src/sdk.cc)
-target_compile_features(agones PUBLIC cxx_std_17)
-set_target_properties(agones PROPERTIES POSITION_INDEPENDENT_CODE ON)
+# The public headers are C++17, so that existing games can keep their standard.
+target_compile_features(agones PRIVATE cxx_std_23 INTERFACE cxx_std_17)
+set_target_properties(agones PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_SCAN_FOR_MODULES OFF)
 target_include_directories(agones PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

@@ -6,7 +6,8 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <iostream>
+#include <format>
+#include <print>
 
 static int Listen() {
   // Any client can stop this game, so outside a Pod it listens only on loopback.
@@ -27,7 +28,7 @@ static int Listen() {
 
 /// Replies to one datagram and returns its text, or an empty string if none arrives within 100 ms.
 static std::string Echo(int listener) {
-  pollfd readable{listener, POLLIN, 0};
+  pollfd readable{.fd = listener, .events = POLLIN, .revents = 0};
   if (poll(&readable, 1, 100) <= 0) return "";
   char buffer[1024];
   sockaddr_in player{};
@@ -36,13 +37,13 @@ static std::string Echo(int listener) {
   if (received < 0) return "";
   std::string text(buffer, received);
   text.erase(text.find_last_not_of("\r\n") + 1);
-  const std::string reply = "ACK: " + text + "\n";
+  const std::string reply = std::format("ACK: {}\n", text);
   sendto(listener, reply.data(), reply.size(), 0, reinterpret_cast<sockaddr*>(&player), size);
   return text;
 }
 
 static bool Succeeded(const agones::Status& status) {
-  if (!status.ok()) std::cerr << status.error_message() << std::endl;
+  if (!status.ok()) std::println(stderr, "{}", status.error_message());
   return status.ok();
 }
 
@@ -51,7 +52,8 @@ int main() {
   agones::SDK sdk;
   if (!sdk.Connect()) return 1;
   const auto watch = sdk.Subscribe([](const agones::dev::sdk::GameServer& game_server) {
-    std::cout << "State: " << game_server.status().state() << std::endl;
+    std::println("State: {}", game_server.status().state());
+    std::fflush(stdout);
   });
   if (!Succeeded(sdk.Ready())) return 1;
 

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <concepts>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
@@ -23,17 +24,15 @@ class Cancellation {
   }
 
   /// Changes state that a Wait() predicate reads, and wakes the waiting threads.
-  template <typename Change>
-  void Update(Change change) const {
-    const std::lock_guard<std::mutex> lock(monitor_->mutex);
+  void Update(std::invocable auto change) const {
+    const std::scoped_lock lock(monitor_->mutex);
     change();
     monitor_->changed.notify_all();
   }
 
   /// Waits until `ready` returns true. Returns false on cancellation or at the deadline.
-  template <typename Predicate>
-  bool Wait(Clock::time_point deadline, Predicate ready) const {
-    std::unique_lock<std::mutex> lock(monitor_->mutex);
+  bool Wait(Clock::time_point deadline, std::predicate auto ready) const {
+    std::unique_lock lock(monitor_->mutex);
     return monitor_->changed.wait_until(lock, deadline, [&] { return cancelled() || ready(); }) && !cancelled();
   }
 
@@ -50,7 +49,7 @@ class Cancellation {
 
 /// Returns the time `timeout` from now. It is capped at ten years, because longer waits can overflow the clock.
 inline Clock::time_point Deadline(std::chrono::milliseconds timeout = (std::chrono::milliseconds::max)()) {
-  constexpr std::chrono::milliseconds kMaxTimeout = std::chrono::hours(24 * 365 * 10);
+  constexpr std::chrono::milliseconds kMaxTimeout = std::chrono::years(10);
   return Clock::now() + (timeout < kMaxTimeout ? timeout : kMaxTimeout);
 }
 

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 
 namespace agones::internal {
 namespace {
@@ -31,7 +32,7 @@ Status Deliver(const GameServerCallback& callback, const dev::sdk::GameServer& g
     callback(game_server);
     return {};
   } catch (const std::exception& error) {
-    return {UNKNOWN, std::string("a watch callback threw an exception: ") + error.what()};
+    return {UNKNOWN, std::format("a watch callback threw an exception: {}", error.what())};
   } catch (...) {
     return {UNKNOWN, "a watch callback threw an exception"};
   }
@@ -44,7 +45,8 @@ Client::Client(Options options)
   const std::string port = Environment("AGONES_SDK_HTTP_PORT", "9358");
   const char* end = port.data() + port.size();
   if (std::from_chars(port.data(), end, port_).ptr != end || port_ < 1 || port_ > 65535) {
-    configuration_ = {INVALID_ARGUMENT, "AGONES_SDK_HTTP_PORT must be a port from 1 to 65535, got \"" + port + "\""};
+    configuration_ = {INVALID_ARGUMENT,
+                      std::format("AGONES_SDK_HTTP_PORT must be a port from 1 to 65535, got \"{}\"", port)};
   }
 }
 

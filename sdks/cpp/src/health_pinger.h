@@ -9,10 +9,7 @@ class HealthPinger {
  public:
   explicit HealthPinger(Client& client) : client_(client), thread_([this] { Run(); }) {}
 
-  ~HealthPinger() {
-    client_.lifetime.Cancel();
-    thread_.join();
-  }
+  ~HealthPinger() { client_.lifetime.Cancel(); }
 
   bool Ping() {
     client_.lifetime.Update([this] { queued_ = true; });
@@ -30,7 +27,8 @@ class HealthPinger {
   Client& client_;
   bool queued_ = false;
   std::atomic<bool> last_succeeded_ = true;
-  std::thread thread_;
+  // Declared last, so that it is joined before the other members are destroyed.
+  std::jthread thread_;
 };
 
 }  // namespace agones::internal

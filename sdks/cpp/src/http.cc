@@ -3,6 +3,7 @@
 #include <httplib.h>
 
 #include <csignal>
+#include <format>
 #include <future>
 
 namespace agones::internal {
@@ -98,7 +99,7 @@ class Transfer {
 };
 
 HttpResult Failure(StatusCode code, const std::string& message, bool sent = true) {
-  return {Status(code, message), sent, 0, ""};
+  return {.transport = {code, message}, .sent = sent, .status = 0, .body = ""};
 }
 
 /// Delivers and removes the complete lines in `bytes`. The first `searched` bytes hold no newline.
@@ -115,7 +116,7 @@ void TakeLines(std::string& bytes, std::size_t searched, const std::function<voi
 }  // namespace
 
 HttpResult Exchange(const HttpRequest& request, const Cancellation& cancellation) try {
-  const std::string server = "the SDK server at " + request.host + ":" + std::to_string(request.port);
+  const std::string server = std::format("the SDK server at {}:{}", request.host, request.port);
   if (cancellation.cancelled()) return Failure(CANCELLED, "the SDK is closed");
   Transfer transfer(request, cancellation);
   Progress seen;
@@ -134,9 +135,9 @@ HttpResult Exchange(const HttpRequest& request, const Cancellation& cancellation
     return Failure(UNAVAILABLE, "cannot connect to " + server, false);
   }
   if (seen.error != httplib::Error::Success) return Failure(UNAVAILABLE, "lost the connection to " + server);
-  return {Status(), true, seen.status, std::move(seen.bytes)};
+  return {.transport = {}, .sent = true, .status = seen.status, .body = std::move(seen.bytes)};
 } catch (const std::system_error& error) {
-  return Failure(RESOURCE_EXHAUSTED, std::string("cannot start a thread: ") + error.what(), false);
+  return Failure(RESOURCE_EXHAUSTED, std::format("cannot start a thread: {}", error.what()), false);
 }
 
 }  // namespace agones::internal

@@ -1,9 +1,10 @@
 #include "json.h"
 
 #include <charconv>
+#include <concepts>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
-#include <type_traits>
 
 namespace agones::internal {
 
@@ -12,15 +13,14 @@ using Json = nlohmann::json;
 /// Copies JSON into the model. Throws if a value has the wrong type.
 struct Decoder {
   /// Returns false if the field is absent or null, which in protobuf JSON means the default value.
-  template <typename T>
-  static bool Field(const Json& json, const char* name, T& out) {
+  static bool Field(const Json& json, const char* name, auto& out) {
     const auto& object = json.get_ref<const Json::object_t&>();
     const auto found = object.find(name);
     if (found == object.end() || found->second.is_null()) return false;
     try {
       Read(found->second, out);
     } catch (const std::exception& error) {
-      throw std::invalid_argument(std::string(name) + ": " + error.what());
+      throw std::invalid_argument(std::format("{}: {}", name, error.what()));
     }
     return true;
   }
@@ -28,8 +28,7 @@ struct Decoder {
   static void Read(const Json& json, bool& out) { json.get_to(out); }
   static void Read(const Json& json, std::string& out) { json.get_to(out); }
 
-  template <typename T, typename = std::enable_if_t<std::is_integral_v<T>>>
-  static void Read(const Json& json, T& out) {
+  static void Read(const Json& json, std::integral auto& out) {
     const std::string text = json.is_string() ? json.get<std::string>() : json.dump();
     const char* end = text.data() + text.size();
     const auto result = std::from_chars(text.data(), end, out);
@@ -133,16 +132,14 @@ namespace {
 
 constexpr int kMaxDepth = 64;
 
-template <typename Reader>
-Status Parse(const std::string& text, Reader read) {
+Status Parse(const std::string& text, std::invocable<const Json&> auto read) {
   try {
     return read(Json::parse(text, [](int depth, Json::parse_event_t, const Json&) {
-      if (depth > kMaxDepth)
-        throw std::invalid_argument("nested more than " + std::to_string(kMaxDepth) + " levels deep");
+      if (depth > kMaxDepth) throw std::invalid_argument(std::format("nested more than {} levels deep", kMaxDepth));
       return true;
     }));
   } catch (const std::exception& error) {
-    return {INTERNAL, std::string("malformed response from the SDK server: ") + error.what()};
+    return {INTERNAL, std::format("malformed response from the SDK server: {}", error.what())};
   }
 }
 
@@ -153,7 +150,7 @@ Status EncodeBody(const Fields& fields, std::string& body) {
     body = Json(fields).dump();
     return {};
   } catch (const Json::type_error& error) {
-    return {INVALID_ARGUMENT, std::string("strings must be UTF-8: ") + error.what()};
+    return {INVALID_ARGUMENT, std::format("strings must be UTF-8: {}", error.what())};
   }
 }
 
@@ -172,7 +169,7 @@ Status DecodeError(int http_status, const std::string& body) {
   });
   if (!error.ok()) return error;
   const StatusCode code = http_status == 503 ? UNAVAILABLE : http_status == 429 ? RESOURCE_EXHAUSTED : UNKNOWN;
-  return {code, "the SDK server returned HTTP " + std::to_string(http_status)};
+  return {code, std::format("the SDK server returned HTTP {}", http_status)};
 }
 
 Status DecodeWatchLine(const std::string& line, dev::sdk::GameServer& game_server) {

@@ -1,6 +1,7 @@
 #include "agones/sdk.h"
 
 #include <algorithm>
+#include <format>
 
 #include "client.h"
 #include "health_pinger.h"
@@ -12,14 +13,13 @@ using internal::Client;
 using internal::Response;
 
 std::string PercentEncode(const std::string& text) {
-  constexpr char kHex[] = "0123456789ABCDEF";
   std::string encoded;
   for (const unsigned char c : text) {
     if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
         c == '.') {
       encoded += static_cast<char>(c);
     } else {
-      encoded += {'%', kHex[c >> 4], kHex[c & 15]};
+      encoded += std::format("%{:02X}", c);
     }
   }
   return encoded;
@@ -29,8 +29,7 @@ std::string CounterPath(const std::string& key) { return "/v1beta1/counters/" + 
 std::string ListPath(const std::string& key) { return "/v1beta1/lists/" + PercentEncode(key); }
 
 /// Makes a call and stores the part of the response that `select` picks.
-template <typename Select, typename T>
-Status Fetch(const Client& client, const std::string& path, Select select, T* out, const char* method = "GET",
+Status Fetch(const Client& client, const std::string& path, auto select, auto* out, const char* method = "GET",
              const internal::Fields& fields = {}) {
   Response response;
   const Status status = client.Call(method, path, fields, &response);
@@ -39,11 +38,11 @@ Status Fetch(const Client& client, const std::string& path, Select select, T* ou
 }
 
 auto Contains(const std::string& value) {
-  return [value](const Response& list) { return std::count(list.values.begin(), list.values.end(), value) > 0; };
+  return [value](const Response& list) { return std::ranges::contains(list.values, value); };
 }
 
 Status AddToCounter(const Client& client, const std::string& key, std::int64_t amount, int sign) {
-  if (amount < 0) return {INVALID_ARGUMENT, "amount must not be negative, got " + std::to_string(amount)};
+  if (amount < 0) return {INVALID_ARGUMENT, std::format("amount must not be negative, got {}", amount)};
   return client.Call("PATCH", CounterPath(key), {{"countDiff", std::to_string(sign * amount)}});
 }
 
@@ -143,7 +142,7 @@ Status Alpha::PlayerDisconnect(const std::string& id, bool* removed) const {
 
 Status Alpha::IsPlayerConnected(const std::string& id, bool* connected) const {
   // These IDs cannot be a path segment, even when percent-encoded.
-  if (id.find('/') != std::string::npos || id.find_first_not_of('.') == std::string::npos) {
+  if (id.contains('/') || id.find_first_not_of('.') == std::string::npos) {
     return Fetch(*client_, "/alpha/player/connected", Contains(id), connected);
   }
   return Fetch(*client_, "/alpha/player/connected/" + PercentEncode(id), &Response::flag, connected);

@@ -12,7 +12,7 @@ using Json = nlohmann::json;
 
 static void Print(const Json& line) {
   static std::mutex mutex;
-  const std::lock_guard<std::mutex> lock(mutex);
+  const std::scoped_lock lock(mutex);
   std::cout << line.dump(-1, ' ', false, Json::error_handler_t::replace) << std::endl;
 }
 
@@ -59,8 +59,8 @@ static Json Reply(const grpc::Status& status = {}, const Json& value = nullptr) 
   return {{"error", {{"code", status.error_code()}, {"message", status.error_message()}}}};
 }
 
-template <typename T, typename... Call>
-static Json Get(const Call&... call) {
+template <typename T>
+static Json Get(const auto&... call) {
   T value{};
   const auto status = std::invoke(call..., &value);
   return Reply(status, value);

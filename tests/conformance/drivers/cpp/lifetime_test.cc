@@ -4,6 +4,8 @@
 #include <future>
 #include <iostream>
 
+static_assert(__cplusplus == 201703L, "Linking agones must not raise the standard of a C++17 game");
+
 static void Expect(bool condition, const char* description) {
   if (condition) return;
   std::cerr << "Expected " << description << std::endl;
