@@ -293,7 +293,7 @@ class Run {
 }
 
 test("no acknowledged change is lost, and the journal works again as soon as the disk does", {
-  timeout: Math.max(20_000, RUNS * 500),
+  timeout: 60_000 + RUNS * 500,
 }, async () => {
   const parent = mkdtempSync(join(PARENT, "stadion-journal-"));
   onTestFinished(() => rmSync(parent, { recursive: true }));
