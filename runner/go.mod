@@ -1,3 +1,3 @@
 module stadion.dev/runner
 
-go 1.24
+go 1.27

@@ -41,7 +41,7 @@ func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command 
 			listeners = listenersAmong(all, game.gamePort())
 		}
 		plan := planRound(all, listeners, game.pid, signal, isFirst, seen)
-		r := &round{stopper: stopper{ctx: ctx, run: game, all: all, signal: plan.signal}, plan: plan, began: began, seen: describeGames(plan.games, all)}
+		r := &round{ctx: ctx, run: game, all: all, signal: plan.signal, plan: plan, began: began, seen: describeGames(plan.games, all)}
 		if isFirst && seen != nil && command == nil {
 			if r.finishing = plan.lateScripts(seen); len(r.finishing) > 0 {
 				r.seen, isGameOver, wasCommandLeft = *seen, true, find(r.finishing, game.pid) != nil
@@ -84,11 +84,7 @@ func (r *round) carryOut(command []string) {
 		}
 		var running sync.WaitGroup
 		for _, each := range deliveries {
-			running.Add(1)
-			go func() {
-				defer running.Done()
-				r.deliver(each)
-			}()
+			running.Go(func() { r.deliver(each) })
 		}
 		running.Wait()
 	}

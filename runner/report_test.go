@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"io"
 	"net"
 	"net/http"
@@ -40,7 +39,7 @@ func TestOnlyAWholeSuccessfulResponseIsAnOrder(t *testing.T) {
 			_, _ = io.WriteString(connection, text)
 			_ = connection.Close()
 		})
-		if order := post(context.Background(), "run=1"); order != expected {
+		if order := post(t.Context(), "run=1"); order != expected {
 			t.Errorf("%q: got %q, expected %q", text, order, expected)
 		}
 	}

@@ -169,7 +169,8 @@ func (p *process) cannotRunTrap(child *process) bool {
 	}
 	// A background command reads /dev/null, unless the script redirects its input or uses job control.
 	keepsInput := child.hasInput() && child.input == p.input && child.group == p.group && !strings.Contains(without, "<")
-	polls := strings.Contains(without, "&") && strings.Contains(without[strings.LastIndex(without, "&"):], "while kill -0")
+	_, rest, _ := strings.CutLast(without, "&")
+	polls := strings.Contains(rest, "while kill -0")
 	return (!p.uses("wait") && !polls) || (keepsInput && !p.loadsCode())
 }
 

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 import (
@@ -8,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,7 +72,7 @@ func TestAnErrorIsPassedOnAndNotRepeated(t *testing.T) {
 		read := g.call("GetGameServer")
 		p.server.last().respond(`{"note":"the SDK server is stopping"}`)
 		p.expect("read that quotes a refusal", read, "ok")
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		p.expectCalls("Ready", "GetGameServer")
 	})
 }
@@ -84,10 +83,10 @@ func TestACallWaitsForTheServerAndSaysHowLong(t *testing.T) {
 			g.call("Allocate")
 			p.server.crash()
 			call := g.callWith("Ready", "body")
-			wait(outage)
+			synctest.Sleep(outage)
 			p.expect("call", call, "open")
 			p.server.start("1")
-			wait(delay)
+			synctest.Sleep(delay)
 			p.expect("call", call, "ok")
 			p.expectCalls("Allocate", "Ready")
 			p.expect("request", p.server.last().body.String(), "body")
@@ -103,7 +102,7 @@ func TestASlowConnectionCountsAsAnOutage(t *testing.T) {
 	inEachProtocol(t, func(p *pod, g *game) {
 		p.server.update(func() { p.server.dialTime = time.Second })
 		g.call("Ready")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("time held", p.server.last().held(), 1000)
 	})
 }
@@ -112,9 +111,9 @@ func TestACallFailsAfterWaitingForThirtySeconds(t *testing.T) {
 	inEachProtocol(t, func(p *pod, g *game) {
 		p.server.crash()
 		write, read := g.call("Shutdown"), g.call("GetGameServer")
-		wait(30*time.Second - time.Millisecond)
+		synctest.Sleep(30*time.Second - time.Millisecond)
 		p.expect("calls", []*result{write, read}, "[open open]")
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		p.expect("calls", []*result{write, read}, "[unavailable unavailable]")
 		p.expect("type", write.response.Header.Get("Content-Type"), map[protocol]string{grpc: "application/grpc", rest: "application/json"}[g.protocol])
 		p.server.restart("1")
@@ -127,7 +126,7 @@ func TestACallThatWasSentHasNoTimeLimit(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.beManual()
 		report := p.game(rest).call("Report")
-		wait(time.Hour)
+		synctest.Sleep(time.Hour)
 		p.server.last().respond("stop")
 		p.expect("order", report.body.String(), "stop")
 	})
@@ -144,11 +143,11 @@ func TestADeadlineCountsFromTheStartOfTheCall(t *testing.T) {
 				request := g.request(name, nil)
 				request.Header.Set("Grpc-Timeout", text)
 				call := g.send(request)
-				wait(time.Second)
+				synctest.Sleep(time.Second)
 				p.server.startManual("1")
-				wait(timeout - time.Second - time.Millisecond)
+				synctest.Sleep(timeout - time.Second - time.Millisecond)
 				p.expect(name+" just before "+text, call, "open")
-				wait(time.Millisecond)
+				synctest.Sleep(time.Millisecond)
 				p.expect(name+" after "+text, call, "too late")
 			})
 		}
@@ -183,7 +182,7 @@ func TestAWaitingCallIsDroppedWhenItsCallerLeaves(t *testing.T) {
 	inEachProtocol(t, func(p *pod, g *game) {
 		p.server.crash()
 		first, second, third := g.call("Shutdown/1"), g.call("Shutdown/2"), g.call("Ready")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		second.leave()
 		first.leave()
 		p.server.restart("1")
@@ -198,9 +197,9 @@ func TestACallIsDroppedIfItsCallerLeavesDuringTheAttemptThatSucceeds(t *testing.
 		call := g.call("Shutdown")
 		p.server.start("1")
 		p.server.update(func() { p.server.runTime = time.Second })
-		wait(500 * time.Millisecond)
+		synctest.Sleep(500 * time.Millisecond)
 		call.leave()
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		p.expectCalls()
 	})
 }
@@ -211,7 +210,7 @@ func TestTheLastCallOfAGameThatExitsReachesOnlyItsOwnRun(t *testing.T) {
 			p.server.update(func() { p.server.run, p.server.runTime = run, time.Second })
 			g.call("Shutdown")
 			g.exit()
-			wait(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			p.expectCalls(delivered...)
 			p.expect("open connections", p.server.openConnections(), 0)
 		})
@@ -223,9 +222,9 @@ func TestASentCallOutlastsItsCallerBriefly(t *testing.T) {
 		p.server.beManual()
 		g.call("Shutdown")
 		g.exit()
-		wait(200 * time.Millisecond)
+		synctest.Sleep(200 * time.Millisecond)
 		p.expect("is open", p.server.last().isOpen(), true)
-		wait(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		p.expect("is open", p.server.last().isOpen(), false)
 		p.expect("open connections", p.server.openConnections(), 0)
 	})
@@ -275,7 +274,7 @@ func TestAWriteIsNotRepeatedEvenIfGoTakesItForHarmless(t *testing.T) {
 		request.Header.Set("Idempotency-Key", "key")
 		call := g.send(request)
 		p.server.last().do(true, func() { panic(http.ErrAbortHandler) })
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("call", call, "unavailable")
 		p.expectCalls("Shutdown")
 	})
@@ -343,7 +342,7 @@ func TestARefusedCallReachesNoOtherRunThatIsServedAtOnce(t *testing.T) {
 		call := g.call("Shutdown")
 		p.server.update(func() { p.server.run = "2" })
 		p.server.last().refuseAsStopping()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("call", call, "unavailable")
 		p.expectCalls("Shutdown")
 	})
@@ -357,7 +356,7 @@ func TestAWaitingWriteIsDeliveredIfAConnectionClosesJustBeforeItIsSent(t *testin
 		call := p.game(rest).call("Shutdown")
 		p.server.last().refuseAsStopping()
 		// The second write has connected, and waits for the first.
-		wait(102 * time.Millisecond)
+		synctest.Sleep(102 * time.Millisecond)
 		p.server.restart("1")
 		p.expect("call", call, "ok")
 	})
@@ -377,12 +376,12 @@ func TestAWriteMovesOnFromAConnectionThatTakesNoMoreCalls(t *testing.T) {
 			stopping := p.server.http
 			defer stopping.Close()
 			go stopping.Shutdown(p.Context())
-			wait(time.Millisecond)
+			synctest.Sleep(time.Millisecond)
 			p.server.start("1")
 			if !isOnItsWay {
 				call = g.call("Shutdown")
 			}
-			wait(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			p.expect("call", call, "ok")
 			p.expectCalls("WatchGameServer", "Shutdown")
 		})
@@ -431,7 +430,7 @@ func TestAServerThatDoesNotKnowThePodRefusesACallAndEndsNoRun(t *testing.T) {
 		p.server.crash()
 		call := g.call("Ready")
 		p.server.startManual("none")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.server.last().deny()
 		p.expect("call", call, "denied")
 		p.server.crash()
@@ -451,7 +450,7 @@ func TestARequestThatIsCutOffIsNotDelivered(t *testing.T) {
 	inPod(t, func(p *pod) {
 		socket, _ := p.socket("POST /shutdown HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{")
 		_ = socket.Close()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expectCalls()
 	})
 }
@@ -479,13 +478,13 @@ func TestAWebSocketIsRelayedAndEndsWithEitherSide(t *testing.T) {
 					}
 				}()
 			})
-			wait(time.Minute)
+			synctest.Sleep(time.Minute)
 			p.expect("at the game", received, accepted+"update")
 			_, _ = fmt.Fprint(socket, closer)
 			if closer == "game" {
 				_ = socket.Close()
 			}
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 			p.expect("at the server", &fromGame, map[string]string{"game": "game(closed)", "server": "server"}[closer])
 			p.expect("at the game", received, accepted+"update(closed)")
 		})
@@ -497,9 +496,9 @@ func TestOnlyALongOutageIsLogged(t *testing.T) {
 		for _, each := range []struct{ seconds, lines int }{{4, 0}, {20, 2}, {4, 2}, {20, 4}} {
 			p.server.crash()
 			p.game(rest).call("Ready")
-			wait(time.Duration(each.seconds) * time.Second)
+			synctest.Sleep(time.Duration(each.seconds) * time.Second)
 			p.server.start("1")
-			wait(time.Minute)
+			synctest.Sleep(time.Minute)
 			p.expect(p.log.String(), strings.Count(p.log.String(), "\n"), each.lines)
 		}
 	})

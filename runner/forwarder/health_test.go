@@ -1,10 +1,9 @@
-//go:build go1.25
-
 package main
 
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -15,7 +14,7 @@ func (g *game) ping(text string) string {
 
 func (g *game) healthStream() *result {
 	stream := g.stream("Health")
-	wait(100 * time.Millisecond)
+	synctest.Sleep(100 * time.Millisecond)
 	return stream
 }
 
@@ -29,7 +28,7 @@ func TestAHealthStreamIsReopenedAndNoPingIsMadeUp(t *testing.T) {
 		p.expect("pings", &p.server.last().body, g.ping("1")+g.ping("2"))
 		for range 2 {
 			p.server.restart("1")
-			wait(time.Minute)
+			synctest.Sleep(time.Minute)
 			p.expect("says that the game has pinged", p.server.last().Header.Get("Stadion-Pinged"), "true")
 			p.expect("pings after a restart", &p.server.last().body, "")
 		}
@@ -46,7 +45,7 @@ func TestOnePingOfAStreamWaitsThroughALongOutage(t *testing.T) {
 		p.server.crash()
 		for range 60 {
 			stream.write(g.ping("1"))
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		p.server.restart("1")
 		p.expect("pings", &p.server.last().body, g.ping("1"))
@@ -79,7 +78,7 @@ func TestOnlyANewHealthStreamIsToldOfARefusal(t *testing.T) {
 		p.server.restart("1")
 		for range 2 {
 			p.server.last().fail(8, 429, "too many calls")
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 		}
 		stream.write(g.ping("1"))
 		p.expect("pings", &p.server.last().body, g.ping("1"))
@@ -122,23 +121,23 @@ func TestAHealthStreamThatTheGameCompletesIsLikeAUnaryCall(t *testing.T) {
 
 		p.server.beManual()
 		complete().leave()
-		wait(200 * time.Millisecond)
+		synctest.Sleep(200 * time.Millisecond)
 		p.expect("is open just after its caller has left", p.server.last().isOpen(), true)
-		wait(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		p.expect("is open", p.server.last().isOpen(), false)
 
 		stream := complete()
 		p.server.crash()
 		p.server.startManual("1")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.server.last().deny()
 		p.expect("stream that the next server refuses", stream, "denied")
 
 		p.server.crash()
 		stream = complete()
-		wait(29 * time.Second)
+		synctest.Sleep(29 * time.Second)
 		p.expect("stream in an outage", stream, "open")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("stream after 30 seconds", stream, "unavailable")
 	})
 }
@@ -170,7 +169,7 @@ func TestARESTStreamKeepsItsConnectionOnlyIfItIsComplete(t *testing.T) {
 		complete.endRequest()
 		refused := p.game(rest).healthStream()
 		p.server.last().deny()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("streams", []*result{complete, refused}, "[ok denied]")
 		p.expect("close their connections", []bool{complete.response.Close, refused.response.Close}, "[false true]")
 	})

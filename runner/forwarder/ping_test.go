@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 import (
@@ -7,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -27,11 +26,11 @@ func TestPingsOnEveryFrameAreMergedAndNoneIsMadeUp(t *testing.T) {
 					for range 60 {
 						ping := g.send(g.request("Health", body()))
 						p.expect("ping", ping.String()+" "+ping.body.String(), "ok {}")
-						wait(16 * time.Millisecond)
+						synctest.Sleep(16 * time.Millisecond)
 					}
 					sent := p.pingCount() - before
 					p.expect(fmt.Sprint(sent, " pings in a second are enough and few"), 2 <= sent && sent <= 5, true)
-					wait(time.Minute)
+					synctest.Sleep(time.Minute)
 					p.expect("pings after the game's last", p.pingCount()-before-sent, 1)
 				}
 				r := p.server.last()
@@ -45,7 +44,7 @@ func TestPingsOnEveryFrameAreMergedAndNoneIsMadeUp(t *testing.T) {
 func TestASinglePingIsSentOnce(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.ping()
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		p.expect("pings", p.pingCount(), 1)
 	})
 }
@@ -69,13 +68,13 @@ func TestPingsSucceedInAnOutageUntilOneHasWaitedForThirtySeconds(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.crash()
 		first := p.ping()
-		wait(29 * time.Second)
+		synctest.Sleep(29 * time.Second)
 		p.expect("pings", []*result{first, p.ping()}, "[open ok]")
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		p.expect("pings", []*result{first, p.ping()}, "[unavailable unavailable]")
 		p.server.start("1")
 		for step := 0; step < 10 && p.pingCount() == 0; step++ {
-			wait(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 		}
 		p.expect("pings that waited", p.pingCount(), 1)
 		p.expect("ping once the server is back", p.ping(), "ok")
@@ -95,11 +94,11 @@ func TestAPingWithoutAResponseIsRepeatedWithMoreTime(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.beManual()
 		ping := p.ping()
-		wait(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		for index, seconds := range []time.Duration{1, 2, 4, 4} {
-			wait(seconds*time.Second - 200*time.Millisecond)
+			synctest.Sleep(seconds*time.Second - 200*time.Millisecond)
 			p.expect("attempts before the timeout", p.pingCount(), index+1)
-			wait(200 * time.Millisecond)
+			synctest.Sleep(200 * time.Millisecond)
 			p.expect("attempts after the timeout", p.pingCount(), index+2)
 		}
 		p.server.last().respond("{}")
@@ -113,7 +112,7 @@ func TestARefusalIsRepeatedToMergedPingsWhileItLasts(t *testing.T) {
 		first := p.ping()
 		p.server.last().deny()
 		p.expect("pings", []*result{first, p.ping()}, "[denied denied]")
-		wait(300 * time.Millisecond)
+		synctest.Sleep(300 * time.Millisecond)
 		p.server.last().respond("{}")
 		p.expect("ping after a success", p.ping(), "ok")
 	})
@@ -124,7 +123,7 @@ func TestARefusalIsForgottenOnceThePingsHavePaused(t *testing.T) {
 		p.server.beManual()
 		p.ping()
 		p.server.last().deny()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("pings", []*result{p.ping(), p.ping()}, "[open ok]")
 	})
 }
@@ -148,7 +147,7 @@ func TestAMergedPingCountsOnlyForItsOwnRun(t *testing.T) {
 			for range pingsInNextRun {
 				p.ping()
 			}
-			wait(300 * time.Millisecond)
+			synctest.Sleep(300 * time.Millisecond)
 			p.expect("pings", p.pingCount(), pingsInNextRun)
 			p.expect("next ping", p.ping(), "ok")
 		})

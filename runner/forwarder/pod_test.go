@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 // The harness: a game, the forwarder and a scripted SDK server, on connections in memory and in virtual time.
@@ -61,7 +59,7 @@ func inPod(t *testing.T, test func(*pod)) {
 		t.Cleanup(func() {
 			_ = gameSide.Close()
 			p.server.crash()
-			wait(2 * time.Minute)
+			synctest.Sleep(2 * time.Minute)
 		})
 		p.restartAs("1")
 		test(p)
@@ -99,11 +97,6 @@ func (p *pod) expectCalls(want ...string) {
 		names = append(names, r.Header.Get("Name"))
 	}
 	p.expect("calls at the SDK server", names, want)
-}
-
-func wait(duration time.Duration) {
-	time.Sleep(duration)
-	synctest.Wait()
 }
 
 // A game is one client, which keeps its connections open.

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 import (
@@ -7,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -31,7 +30,7 @@ func TestABurstOfReadsSucceedsAndLeavesFewConnections(t *testing.T) {
 		for range 60 {
 			reads = append(reads, p.game(rest).call("GetGameServer"))
 		}
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		for _, r := range p.server.received() {
 			r.respond("{}")
 		}
@@ -79,7 +78,7 @@ func TestAWaitingReadUsesNoConnectionOfALaterRun(t *testing.T) {
 		read := p.game(rest).call("GetGameServer")
 		p.server.start("2")
 		p.ping()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("read", read, "unavailable")
 	})
 }
@@ -104,7 +103,7 @@ func TestPollsDuringAnOutageLeaveRoomForWrites(t *testing.T) {
 		var reads []*result
 		for range 140 {
 			reads = append(reads, g.call("GetGameServer"))
-			wait(50 * time.Millisecond)
+			synctest.Sleep(50 * time.Millisecond)
 		}
 		write := g.call("Shutdown")
 		p.server.restart("1")
@@ -120,7 +119,7 @@ func TestReadsThatHaveNotWaitedAreNotFailed(t *testing.T) {
 		var reads []*result
 		for range 52 {
 			reads = append(reads, p.game(rest).call("GetGameServer"))
-			wait(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 		}
 		p.expect("open reads", strings.Count(fmt.Sprint(reads), "open"), 52)
 	})
@@ -135,7 +134,7 @@ func TestTheOldestOfTooManyReadsFailsInAnyKindOfOutage(t *testing.T) {
 			g := p.game(rest)
 			oldest := g.call("GetGameServer")
 			if isSilent {
-				wait(time.Second)
+				synctest.Sleep(time.Second)
 			}
 			for range 49 {
 				g.call("GetGameServer")
@@ -153,7 +152,7 @@ func TestCallsWhoseCallersHaveLeftFreeTheirPlaces(t *testing.T) {
 		p.server.crash()
 		g.call("Ready")
 		for range 3 {
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 			for range 60 {
 				g.call("SetLabel").leave()
 			}

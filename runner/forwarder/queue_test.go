@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 import (
@@ -17,7 +15,7 @@ func (g *game) writeMany(tag string, count int) (names []string) {
 	for n := range count {
 		names = append(names, fmt.Sprint("SetLabel/", tag, n))
 		g.call(names[n])
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 	}
 	return names
 }
@@ -28,10 +26,10 @@ func TestWaitingWritesKeepTheirOrderInEachOutage(t *testing.T) {
 		for _, outage := range []string{"a", "b"} {
 			p.server.crash()
 			names = append(names, p.game(rest).writeMany(outage, 10)...)
-			wait(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			p.server.start("1")
 			names = append(names, p.game(rest).writeMany(outage+"-new", 2)...)
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 			p.expectCalls(names...)
 		}
 	})
@@ -47,10 +45,10 @@ func TestGRPCCallsKeepTheirOrderThroughARefusalAndAnOutage(t *testing.T) {
 		}
 		p.server.crash()
 		waiting := g.writeMany("waiting", 3)
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		p.server.startManual("1")
 		late := g.writeMany("late", 2)
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expectCalls(slices.Concat(refused, refused, waiting, late)...)
 		p.expect("open connections", p.server.openConnections(), 1)
 	})
@@ -74,7 +72,7 @@ func TestAWriteThatIsConnectingLetsARefusedOneGoFirst(t *testing.T) {
 		p.server.update(func() { p.server.runTime, p.server.isManual = 100*time.Millisecond, false })
 		p.game(rest).call("Shutdown")
 		p.server.last().refuseAsStopping()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expectCalls("SetLabel", "SetLabel", "Shutdown")
 	})
 }
@@ -85,7 +83,7 @@ func TestWritesOnNewConnectionsAreARoundTripApart(t *testing.T) {
 		p.server.update(func() { p.server.runTime = 100 * time.Millisecond })
 		names := p.game(rest).writeMany("", 3)
 		for sent := range names {
-			wait(100 * time.Millisecond)
+			synctest.Sleep(100 * time.Millisecond)
 			p.expectCalls(names[:sent+1]...)
 		}
 	})
@@ -96,10 +94,10 @@ func TestAGRPCReadFollowsTheWritesOfItsConnection(t *testing.T) {
 		g := p.game(grpc)
 		p.server.crash()
 		g.call("SetLabel")
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		p.server.start("1")
 		g.call("GetGameServer")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expectCalls("SetLabel", "GetGameServer")
 	})
 }
@@ -109,13 +107,13 @@ func TestAWaitingWriteFollowsTheLastOnesResponseOrAShortDelay(t *testing.T) {
 		p.server.crash()
 		names := p.game(rest).writeMany("", 3)
 		p.server.startManual("1")
-		wait(20 * time.Millisecond)
+		synctest.Sleep(20 * time.Millisecond)
 		p.expectCalls(names[0])
 		p.server.last().respond("{}")
 		p.expectCalls(names[:2]...)
-		wait(200 * time.Millisecond)
+		synctest.Sleep(200 * time.Millisecond)
 		p.expectCalls(names[:2]...)
-		wait(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		p.expectCalls(names...)
 	})
 }
@@ -126,10 +124,10 @@ func TestAWriteBehindABacklogCountsAsHeld(t *testing.T) {
 			g := p.game(rest)
 			p.server.crash()
 			g.call("SetLabel")
-			wait(2 * time.Second)
+			synctest.Sleep(2 * time.Second)
 			p.server.start(run)
 			call := g.call("Ready")
-			wait(time.Second)
+			synctest.Sleep(time.Second)
 			p.expect("call", call, outcome)
 			if run == "1" {
 				p.expect("says that it was held", p.server.last().held() != "", true)
@@ -142,10 +140,10 @@ func TestAGameMayExitWhileItsLastWriteIsBehindABacklog(t *testing.T) {
 	inPod(t, func(p *pod) {
 		p.server.crash()
 		p.game(rest).call("SetLabel")
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		p.server.start("1")
 		p.game(rest).call("Shutdown").leave()
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expectCalls("SetLabel", "Shutdown")
 	})
 }
@@ -166,7 +164,7 @@ func TestReadsPingsStreamsAndReportsPassWaitingWrites(t *testing.T) {
 		g := p.game(rest)
 		p.server.crash()
 		g.call("SetLabel")
-		wait(2 * time.Second)
+		synctest.Sleep(2 * time.Second)
 		p.server.start("1")
 		g.call("GetGameServer")
 		g.call("WatchGameServer")
@@ -183,9 +181,9 @@ func TestAWriteTakesItsPlaceWhenItsRequestIsComplete(t *testing.T) {
 		p.server.crash()
 		slow, _ := p.socket("POST /shutdown HTTP/1.1\r\nHost: a\r\nName: slow\r\nContent-Length: 2\r\n\r\n{")
 		p.socket("POST /shutdown HTTP/1.1\r\nHost: a\r\nName: never\r\nContent-Length: 2\r\n\r\n{")
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		p.game(rest).call("SetLabel")
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		_, _ = io.WriteString(slow, "}")
 		p.server.restart("1")
 		p.expectCalls("SetLabel", "slow")
@@ -198,11 +196,11 @@ func TestWritesAreOrderedByTheirArrivalEvenIfHandledLater(t *testing.T) {
 		// The second request arrives now, but is handled only after the response to the first.
 		p.socket("GET /gameserver HTTP/1.1\r\nHost: a\r\nName: read\r\n\r\nPOST /ready HTTP/1.1\r\nHost: a\r\nName: earlier\r\n\r\n")
 		p.server.update(func() { p.server.runTime = time.Second })
-		wait(time.Millisecond)
+		synctest.Sleep(time.Millisecond)
 		p.game(rest).call("SetLabel")
 		p.server.last().respond("{}")
 		p.server.update(func() { p.server.isManual = false })
-		wait(5 * time.Second)
+		synctest.Sleep(5 * time.Second)
 		p.expectCalls("read", "earlier", "SetLabel")
 	})
 }
@@ -211,9 +209,9 @@ func TestABacklogCostsFewAttemptsToConnect(t *testing.T) {
 	inEachProtocol(t, func(p *pod, g *game) {
 		p.server.crash()
 		names := g.writeMany("", 40)
-		wait(10 * time.Second)
+		synctest.Sleep(10 * time.Second)
 		p.server.start("1")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("calls delivered", len(p.server.received()), len(names))
 		p.expect(fmt.Sprint(p.server.dialCount(), " attempts are few"), p.server.dialCount() < 35, true)
 	})
@@ -228,7 +226,7 @@ func TestAGameThatDoesNotReadItsResponseBlocksNoOtherCall(t *testing.T) {
 		synctest.Wait()
 		p.game(rest).call("GetGameServer")
 		p.server.startManual("1")
-		wait(20 * time.Millisecond)
+		synctest.Sleep(20 * time.Millisecond)
 		p.server.last().write(strings.Repeat("x", 200_000))
 		p.expectCalls("deaf", "GetGameServer")
 	})
@@ -250,12 +248,12 @@ func TestAnHTTP2RequestIsWithheldUntilTheLastOneHasBegun(t *testing.T) {
 				t.Errorf("read %d bytes, want %d", len(read.String()), len(want))
 			}
 		}
-		wait(40 * time.Millisecond)
+		synctest.Sleep(40 * time.Millisecond)
 		expectRead(first)
 		(&link{port: &port{forwarder: &forwarder{}}, reader: reader}).begin(nil, nil)
 		expectRead(first + next)
 		// No handler begins for a stream that is refused.
-		wait(100 * time.Millisecond)
+		synctest.Sleep(100 * time.Millisecond)
 		expectRead(first + next + next)
 	})
 }

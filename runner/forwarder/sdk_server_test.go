@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package main
 
 import (
@@ -110,9 +108,9 @@ func (s *sdkServer) crash() {
 // restart is a crash and an outage of a second. The forwarder then has another second to find the next server.
 func (s *sdkServer) restart(run string) {
 	s.crash()
-	wait(time.Second)
+	synctest.Sleep(time.Second)
 	s.start(run)
-	wait(time.Second)
+	synctest.Sleep(time.Second)
 }
 
 func (s *sdkServer) dial(context.Context, string, string) (net.Conn, error) {

@@ -1,10 +1,9 @@
-//go:build go1.25
-
 package main
 
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -33,16 +32,16 @@ func TestAWatchOutlastsAnOrderlyStopALongOutageAndRefusals(t *testing.T) {
 		watch := g.callWith("WatchGameServer", "request")
 		p.server.last().write(g.message("Ready"))
 		p.server.last().respond("")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.server.last().refuseAsStopping()
 		p.server.crash()
-		wait(time.Minute)
+		synctest.Sleep(time.Minute)
 		p.server.restart("none")
 		p.expect("attempts that a server got", len(p.server.received()), 2)
 		p.server.update(func() { p.server.run = "1" })
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.server.last().fail(8, 429, "too many calls")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.server.last().write(g.message("Allocated"))
 		p.expect("request", &p.server.last().body, "request")
 		p.expect("messages", &watch.body, g.message("Ready")+g.message("Allocated"))
@@ -56,7 +55,7 @@ func TestAWatchReopensQuicklyAfterEachRestart(t *testing.T) {
 		p.server.restart("1")
 		p.server.crash()
 		p.server.start("1")
-		wait(20 * time.Millisecond)
+		synctest.Sleep(20 * time.Millisecond)
 		p.expect("attempts that a server got", len(p.server.received()), 3)
 	})
 }
@@ -107,7 +106,7 @@ func TestAWatchEndsAtItsDeadlineAsTheServerWouldEndIt(t *testing.T) {
 		request.Header.Set("Grpc-Timeout", "1S")
 		watch := g.send(request)
 		p.server.last().write(g.message("Ready"))
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("watch", watch, map[protocol]string{grpc: "too late", rest: "ok"}[g.protocol])
 	})
 }
@@ -143,7 +142,7 @@ func TestAWatchStartsAgainIfAMessageHasNoRoom(t *testing.T) {
 		g := p.game(grpc)
 		watch := g.call("WatchGameServer")
 		p.server.last().write("\x00\xff\xff\xff\xff")
-		wait(time.Second)
+		synctest.Sleep(time.Second)
 		p.expect("the first attempt is open", p.server.received()[0].isOpen(), false)
 		p.server.last().write(g.message("Allocated"))
 		p.expect("messages", &watch.body, g.message("Allocated"))

@@ -15,7 +15,7 @@ export const GO = `Go ${MINIMUM} or later`;
 const goSetting = (name: string): string =>
   spawnSync("go", ["env", name], { cwd: RUNNER_SOURCE, encoding: "utf8" }).stdout?.trim() ?? "";
 
-/** Such as `1.26.8`. Undefined if Go is missing or too old. */
+/** Such as `1.27.5`. Undefined if Go is missing or too old. */
 export function goVersion(): string | undefined {
   const version = /^go([\d.]+)/.exec(goSetting("GOVERSION"))?.[1];
   return version && version.localeCompare(MINIMUM, "en", { numeric: true }) >= 0 ? version : undefined;
