@@ -65,5 +65,5 @@ func (a *Alpha) GetConnectedPlayers() ([]string, error) {
 }
 
 func (a *Alpha) call(method, path string, body fields) (playerResponse, error) {
-	return fetch[playerResponse](a.transport, method, "/alpha/player/"+path, body)
+	return a.transport.fetch[playerResponse](method, "/alpha/player/"+path, body)
 }

@@ -92,11 +92,11 @@ func (b *Beta) changeCount(key string, amount, sign int64) error {
 }
 
 func (b *Beta) counter(key string) (sdk.GameServer_Status_CounterStatus, error) {
-	return fetch[sdk.GameServer_Status_CounterStatus](b.transport, http.MethodGet, counterPath(key), nil)
+	return b.transport.fetch[sdk.GameServer_Status_CounterStatus](http.MethodGet, counterPath(key), nil)
 }
 
 func (b *Beta) list(key string) (sdk.GameServer_Status_ListStatus, error) {
-	return fetch[sdk.GameServer_Status_ListStatus](b.transport, http.MethodGet, listPath(key), nil)
+	return b.transport.fetch[sdk.GameServer_Status_ListStatus](http.MethodGet, listPath(key), nil)
 }
 
 func counterPath(key string) string { return "/v1beta1/counters/" + url.PathEscape(key) }

@@ -1,3 +1,3 @@
 module stadion.dev/sdk
 
-go 1.22
+go 1.27

@@ -119,7 +119,7 @@ func (s *SDK) Health() error {
 
 // GameServer returns the current GameServer.
 func (s *SDK) GameServer() (*sdk.GameServer, error) {
-	return fetch[*sdk.GameServer](s.transport, http.MethodGet, "/gameserver", nil)
+	return s.transport.fetch[*sdk.GameServer](http.MethodGet, "/gameserver", nil)
 }
 
 // SetLabel sets the label agones.dev/sdk-KEY.

@@ -43,7 +43,7 @@ func (t *transport) send(method, path string, body fields) error {
 }
 
 // fetch makes a call and returns its response, or the zero value and an error.
-func fetch[T any](t *transport, method, path string, body fields) (T, error) {
+func (t *transport) fetch[T any](method, path string, body fields) (T, error) {
 	var result, zero T
 	if err := t.call(t.timeout, method, path, body, &result); err != nil {
 		return zero, err
@@ -103,8 +103,8 @@ func (t *transport) open(ctx context.Context, method, path string, body fields) 
 
 func connectionError(cause error) *Error {
 	err := errorf(CodeUnavailable, "connection failed: %v", cause)
-	var netErr *net.OpError
-	err.unsent = errors.As(cause, &netErr) && netErr.Op == "dial"
+	netErr, ok := errors.AsType[*net.OpError](cause)
+	err.unsent = ok && netErr.Op == "dial"
 	return err
 }
 

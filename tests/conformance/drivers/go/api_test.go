@@ -43,8 +43,7 @@ func TestCallsFailAfterClose(t *testing.T) {
 		t.Errorf("count = %d, want -1", count)
 	}
 	for _, err := range []error{err, s.Ready(), s.Health(), s.WatchGameServer(nil)} {
-		var sdkError *sdk.Error
-		if !errors.As(err, &sdkError) || sdkError.Code != sdk.CodeCanceled {
+		if sdkError, ok := errors.AsType[*sdk.Error](err); !ok || sdkError.Code != sdk.CodeCanceled {
 			t.Errorf("error = %v, want CodeCanceled", err)
 		}
 	}

@@ -25,8 +25,7 @@ func main() {
 	var command [3]string
 	for input.Decode(&command) == nil {
 		value, err := run(command[0], command[1], command[2])
-		var sdkError *sdk.Error
-		if errors.As(err, &sdkError) {
+		if sdkError, ok := errors.AsType[*sdk.Error](err); ok {
 			emit(map[string]any{"error": sdkError})
 		} else {
 			emit(map[string]any{"ok": must(value, err)})
