@@ -136,8 +136,7 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 			confirmation.budget = c.matchBudget
 			_, _, err := confirmation.run(ctx)
 			// A match outlasts its key.
-			var refusal *Error
-			if errors.As(err, &refusal) && refusal.Reason == "UNKNOWN_KEY" && name.MatchUID != "" && source.has("matches") {
+			if refusal, ok := errors.AsType[*Error](err); ok && refusal.Reason == "UNKNOWN_KEY" && name.MatchUID != "" && source.has("matches") {
 				rest, cancel := context.WithDeadline(ctx, confirmation.deadline)
 				defer cancel()
 				if second := c.Confirm(rest, name); !errors.Is(second, ErrMatchNotFound) {

@@ -44,16 +44,16 @@ func TestErrorsMatchTheContext(t *testing.T) {
 	for name, call := range calls {
 		for _, timeout := range []time.Duration{-time.Second, 300 * time.Millisecond} {
 			t.Run(name+" with a deadline in "+timeout.String(), func(t *testing.T) {
-				ctx, cancel := context.WithTimeout(context.Background(), timeout)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
 				err := call(ctx, silentClient(t))
-				if own := new(*allocator.Error); !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, own) {
+				if _, isOwn := errors.AsType[*allocator.Error](err); !isOwn || !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("got %v, want an *Error that matches context.DeadlineExceeded", err)
 				}
 			})
 		}
 		t.Run(name+" canceled", func(t *testing.T) {
-			ctx, cancel := context.WithCancel(context.Background())
+			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(20*time.Millisecond, cancel)
 			if err := call(ctx, silentClient(t)); !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v, want context.Canceled", err)
@@ -74,7 +74,7 @@ func TestDurationsNeedAUnit(t *testing.T) {
 		"Seats.Hold":   {Seats: &allocator.Seats{Players: []string{"ana"}, Hold: 60}},
 	} {
 		request.Fleet = "arena"
-		errs[field] = second(silentClient(t).Allocate(context.Background(), request))
+		errs[field] = second(silentClient(t).Allocate(t.Context(), request))
 	}
 	for field, err := range errs {
 		if !errors.Is(err, allocator.ErrInvalidRequest) || !strings.Contains(err.Error(), field) || !strings.Contains(err.Error(), "unit") {

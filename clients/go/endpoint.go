@@ -181,11 +181,7 @@ func atOnce[Item, T any](items []Item, ask func(Item) T) []T {
 	results := make([]T, len(items))
 	var running sync.WaitGroup
 	for i, item := range items {
-		running.Add(1)
-		go func() {
-			defer running.Done()
-			results[i] = ask(item)
-		}()
+		running.Go(func() { results[i] = ask(item) })
 	}
 	running.Wait()
 	return results

@@ -1,3 +1,4 @@
 module stadion.dev/allocator
 
-go 1.22
+// A Nakama plugin imports this module, so it can require no later Go than ../nakama does.
+go 1.26

@@ -70,8 +70,8 @@ func (e *Error) isUnreachable() bool {
 }
 
 func isShared(err error) bool {
-	var failure *Error
-	return errors.As(err, &failure) && failure.Reason == "SERVER_SHARED"
+	failure, ok := errors.AsType[*Error](err)
+	return ok && failure.Reason == "SERVER_SHARED"
 }
 
 func (q question) asksAll() bool { return !q.isExact && !q.sameCluster && len(q.endpoints) > 1 }
@@ -159,8 +159,7 @@ func (c *Client) askAtHome(ctx context.Context, server knownServer, q question, 
 	}
 	q.sameCluster, q.needsEvery = true, false
 	answers, err := c.ask(ctx, q.with(fields, current))
-	var failure *Error
-	if errors.As(err, &failure) && !failure.isOutage() {
+	if failure, ok := errors.AsType[*Error](err); ok && !failure.isOutage() {
 		return nil, nil
 	}
 	return answers, err

@@ -24,7 +24,7 @@ func (t *reportThrottle) admits(err error, about MatchName, now time.Time) bool 
 		t.reported, t.since = map[problemKey]bool{}, now
 	}
 	key := problemKey{fmt.Sprintf("%T", err), about}
-	if e := (*Error)(nil); errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		key.kind = fmt.Sprintln(e.Kind, e.Reason, e.Endpoint, e.Cluster)
 	}
 	isNew := !t.reported[key]

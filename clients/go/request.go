@@ -135,11 +135,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	}
 	// Players may come back to a world, and a replay would not admit them again.
 	if p.isMatch = r.MatchID != "" && !p.isWorld && !r.DryRun; !p.isMatch {
-		random := make([]byte, 16)
-		if _, err := rand.Read(random); err != nil {
-			return plan{}, &Error{Kind: ErrUnavailable, Message: "cannot make a key: " + err.Error()}
-		}
-		p.identity = string(random)
+		p.identity = rand.Text()
 	}
 	p.key = digest(p.identity)
 	if !r.DryRun {

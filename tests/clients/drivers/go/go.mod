@@ -1,6 +1,6 @@
 module driver
 
-go 1.22
+go 1.27
 
 require stadion.dev/allocator v0.0.0
 

@@ -244,7 +244,7 @@ func describeError(err error, object any) map[string]any {
 			described["kind"] = name
 		}
 	}
-	if typed := (*allocator.Error)(nil); errors.As(err, &typed) {
+	if typed, ok := errors.AsType[*allocator.Error](err); ok {
 		described["reason"] = typed.Reason
 		described["parameters"] = typed.Parameters()
 	}
