@@ -15,13 +15,13 @@ func (m *FleetManager) Register(initializer runtime.Initializer) error {
 			return initializer.RegisterFleetManager(manager)
 		}
 	}
-	return errors.New("stadion.dev/nakama supports nakama-common 1.46 to 1.49, but this version has another FleetManagerInitializer")
+	return errors.New("stadion.dev/nakama supports nakama-common 1.46 to 1.50, but this version has another FleetManagerInitializer")
 }
 
 // Init is called by RegisterFleetManager. The handler is not needed, because a callback runs on the node that called Create.
 func (m *FleetManager) Init(runtime.NakamaModule, runtime.FmCallbackHandler) error { return nil }
 
-// since149 has the Init of nakama-common 1.49.
+// since149 has the Init of nakama-common 1.49 and later.
 type since149 struct{ *FleetManager }
 
 func (m since149) Init(_ runtime.Initializer, nk runtime.NakamaModule, handler runtime.FmCallbackHandler, _ string) error {
