@@ -61,7 +61,7 @@ export function compileGo(file: string, { module, version, main = module }: GoPr
   console.error(`Compiling ${basename(file)} ${version}`);
   const cwd = mkdtempSync(`${file}-`);
   try {
-    writeFileSync(join(cwd, "go.mod"), `module tool\ngo 1.24.0\nrequire ${module} v${version}\n`);
+    writeFileSync(join(cwd, "go.mod"), `module tool\ngo 1.27\nrequire ${module} v${version}\n`);
     const env = { ...process.env, CGO_ENABLED: "0" };
     execFileSync("go", ["build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o=program", main], {
       cwd,

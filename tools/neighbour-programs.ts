@@ -44,7 +44,7 @@ export function installNeighbour(name: Neighbour): void {
   console.error(`Compiling ${name} in ${PREFIX}`);
   mkdirSync(join(PREFIX, "bin"), { recursive: true });
   cpSync(SOURCES, PREFIX, { recursive: true });
-  writeFileSync(join(PREFIX, "go.mod"), `module neighbours\ngo 1.26.6\n${REQUIREMENTS.join("")}`);
+  writeFileSync(join(PREFIX, "go.mod"), `module neighbours\ngo 1.27\n${REQUIREMENTS.join("")}`);
   // Unoptimised code compiles faster, and these programs mostly wait.
   const flags = ["-mod=mod", "-trimpath", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
   const env = { ...process.env, CGO_ENABLED: "0" };
