@@ -18,10 +18,10 @@ const PACKAGES = [
   "prometheus=2.34.0",
 ];
 const HELM_3 = "kubernetes-helm=3.15.1";
-const ETCD_VERSION = "3.6.13";
+const ETCD_VERSION = "3.7.5";
 const ETCD_PROGRAMS = {
   etcd: { module: "go.etcd.io/etcd/server/v3", version: ETCD_VERSION },
-  etcdutl: { module: "go.etcd.io/etcd/etcdutl/v3", version: "3.6.14" },
+  etcdutl: { module: "go.etcd.io/etcd/etcdutl/v3", version: ETCD_VERSION },
 };
 
 export const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "stadion");

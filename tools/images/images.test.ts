@@ -1,13 +1,22 @@
 import { hash } from "node:crypto";
-import { existsSync, mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempDisposableSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { extract } from "tar";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Program } from "#tests/process-harness/program.ts";
 import { PINNED } from "../pinned-node.ts";
 import { createLayer, writeArchive } from "./archive.ts";
-import { DEFAULT_TAG, IMAGES, imageNode, runtimeFiles } from "./images.ts";
+import { DEFAULT_TAG, IMAGES, imageNode, runtimeFiles, sharedLibraries } from "./images.ts";
 import { compileRunner, goVersion } from "./runner.ts";
 
 const FILES = [
@@ -46,6 +55,16 @@ test.runIf(existsSync("/usr/share/doc/libc6/copyright"))(
     expect(String(files.get("/usr/share/common-licenses/LGPL-2.1"))).toContain("GNU LESSER GENERAL PUBLIC LICENSE");
   },
 );
+
+test.runIf(process.platform === "linux")("the images get no library that only this machine's settings find", () => {
+  const usual = sharedLibraries(process.execPath);
+  using other = mkdtempDisposableSync(join(tmpdir(), "stadion-libraries-"));
+  for (const path of usual) symlinkSync(path, join(other.path, basename(path)));
+  vi.stubEnv("LD_LIBRARY_PATH", other.path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(sharedLibraries(process.execPath)).toEqual(usual);
+  expect(usual.filter((path) => !/^(\/usr)?\/lib/.test(path))).toEqual([]);
+});
 
 test.runIf(PINNED)("the images get the pinned Node.js, whichever one runs the build", () => {
   const execPath = vi.spyOn(process, "execPath", "get").mockReturnValue("/home/user/own/bin/node");

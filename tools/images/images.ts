@@ -70,11 +70,22 @@ export async function buildImages(registry = DEFAULT_REGISTRY, tag = DEFAULT_TAG
     }));
 }
 
+/**
+ * The libraries that an executable loads in an image, with the loader itself. An image has no `ld.so.cache` and no `LD_LIBRARY_PATH`,
+ * so it would not find the copies that those select here, such as a newer compiler's libstdc++.
+ */
+export function sharedLibraries(executable: string): readonly string[] {
+  const { stdout, error } = spawnSync("ldd", [executable], { encoding: "utf8" });
+  if (error) throw error;
+  const [loader] = stdout.match(/\/\S*\/ld-linux\S+/) ?? [];
+  if (!loader) return [];
+  const listed = execFileSync(loader, ["--inhibit-cache", "--list", executable], { encoding: "utf8", env: {} });
+  return listed.match(/\/\S+(?= \(0x)/g) ?? [];
+}
+
 /** An executable at `target`, and the shared libraries that it needs from this machine. */
 export function executableFiles(source: string, target: string): Files {
-  const { stdout, error } = spawnSync("ldd", [source], { encoding: "utf8" });
-  if (error) throw error;
-  const libraries = stdout.match(/\/\S+(?= \(0x)/g) ?? [];
+  const libraries = sharedLibraries(source);
   // Before version 2.34, glibc loads its name resolvers at run time.
   const resolvers = libraries
     .filter((path) => path.endsWith("/libc.so.6"))

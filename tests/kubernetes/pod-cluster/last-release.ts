@@ -1,8 +1,9 @@
 /** The chart and images of the last release, built from the git history and cached per user. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { CACHE, ROOT } from "#tests/conformance/workspace.ts";
+import { sharedLibraries } from "../../../tools/images/images.ts";
 
 const [version, commit] = ["0.11.0", "d6a6a956"];
 const folder = join(CACHE, `release-${commit}`);
@@ -35,8 +36,10 @@ export function buildLastRelease(): void {
   console.error(`Building release ${version} in ${folder}`);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
+  // The release copies the libraries that the build finds, wherever they are. Its images find only the system's own.
+  const env = { ...process.env, LD_LIBRARY_PATH: sharedLibraries(process.execPath).map(dirname).join(":") };
   const run = (file: string, ...args: readonly string[]): void => {
-    execFileSync(file, args, { cwd: folder, stdio: ["ignore", "ignore", "inherit"] });
+    execFileSync(file, args, { cwd: folder, env, stdio: ["ignore", "ignore", "inherit"] });
   };
   run("git", "-C", ROOT, "archive", `--output=${join(folder, "source.tar")}`, commit);
   run("tar", "--extract", "--file=source.tar");

@@ -10,7 +10,7 @@ import { readPins } from "../../../tools/pinned-node.ts";
 
 const DOCKER = ["docker-cli=29.5.2", "docker-buildx=0.34.1"];
 const PODMAN = ["podman=5.8.2"];
-const BUILDKIT = { module: "github.com/moby/buildkit", version: "0.30.0" };
+const BUILDKIT = { module: "github.com/moby/buildkit", version: "0.35.1" };
 const NODE_ARM64 = readPins()["linux-arm64"];
 const NPM = "npm@11.21.3";
 /** They are unpacked rather than installed, because they would start a service and register emulators for the whole machine. */
