@@ -58,8 +58,11 @@ export function toGroups(
       region: String(result.region ?? ""),
       source: String(result.source ?? ""),
     };
-    const group = groups.getOrInsertComputed(keyOf(place), () => groupOf(place, endpoints));
-    const match = group.matches.getOrInsert(matchUid, { name, results: [] });
+    const key = keyOf(place);
+    const group = groups.get(key) ?? groupOf(place, endpoints);
+    const match = group.matches.get(matchUid) ?? { name, results: [] };
+    groups.set(key, group);
+    group.matches.set(matchUid, match);
     if (match.name !== name)
       report(new InvalidRequestError(`another result has this matchUid, and the name ${match.name}`), namesOf(result));
     else if (!match.results.some((each) => each.matchId === matchId)) match.results.push(result);
