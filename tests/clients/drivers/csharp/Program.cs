@@ -24,6 +24,8 @@ while (Console.ReadLine() is { } line)
     cancellations[(int)command["id"]!] = new();
     _ = Task.Run(() => Serve(command));
 }
+// A cancelled call may still be writing its reply, which the exit must not cut. Console.Out locks itself for each line.
+Monitor.Enter(Console.Out);
 
 async Task Serve(JsonNode command)
 {
