@@ -88,6 +88,10 @@ export const DIFFERENCES: readonly Difference[] = [
     },
   ),
   ...edits(
+    { reason: "upgrade step", clients: "new", why: "`go mod tidy` raises a program to the Go version of the client." },
+    { "tests/clients/drivers/go/go.mod": [["go 1.22", "go 1.26"]] },
+  ),
+  ...edits(
     { reason: "upgrade step", clients: "new", why: "No replica of 0.3.0 is left when a client is upgraded." },
     { "tests/clients/scenarios/replacements.ts": [["endpoint.is030 = true;", "endpoint.is030 = false;"]] },
   ),
