@@ -137,12 +137,14 @@ describe("exec", () => {
 describe("attach", () => {
   test("writes whole lines from several clients, and leaving keeps the input open", async () => {
     const [first, lost, last] = [await attach(shared), await attach(shared), await attach(shared)];
+    // A session follows the output shortly after its handshake, and always before it writes.
+    await shows(last.write("list\n"), "got list\n");
     first.write("kick ");
     await shows(lost.write("say hi\nban "), "got say hi\n");
     lost.socket.terminate();
     expect(await first.write("ann\nsave").end()).toMatchObject(SUCCESS);
     await shows(last.write("status\n"), "got status\n");
-    expect(last.out).toBe("got say hi\ngot kick ann\ngot save\ngot status\n");
+    expect(last.out).toBe("got list\ngot say hi\ngot kick ann\ngot save\ngot status\n");
     expect((await last.write(`${"x".repeat(4096)}\n`).ended)?.message).toContain("4096 bytes");
   });
 
