@@ -33,6 +33,6 @@ test("encodeFeatureGates sorts gates by name, and parseFeatureGates reads its ou
 });
 
 test("ignores the gates of other Agones releases, but still requires a boolean value", () => {
-  expect(parseFeatureGates("RollingUpdateSurge=true&StateAllocationFilter=false")).toEqual(featureGates());
-  expect(() => parseFeatureGates("RollingUpdateSurge=yes")).toThrow("must be true or false");
+  expect(parseFeatureGates("SafeToEvict=true&StateAllocationFilter=false")).toEqual(featureGates());
+  expect(() => parseFeatureGates("SafeToEvict=yes")).toThrow("must be true or false");
 });

@@ -19,19 +19,18 @@ export const FEATURE_GATES = {
   SidecarContainers: { stage: "beta", default: true },
   PlayerTracking: { stage: "alpha", default: false },
   PlayerAllocationFilter: { stage: "alpha", default: false },
+  RollingUpdateSurge: { stage: "alpha", default: false },
+  WasmAllocation: { stage: "alpha", default: false },
   WasmAutoscaler: { stage: "alpha", default: false },
   ProcessorAllocator: { stage: "dev", default: false },
   Example: { stage: "example", default: false },
 } as const satisfies Readonly<Record<string, { readonly stage: FeatureStage; readonly default: boolean }>>;
 
 /**
- * Gates of other Agones releases, which are accepted and have no effect. They are never passed to a sidecar, whose image
- * may be too old to know them.
+ * Gates that Agones has removed, which are accepted and have no effect. They are never passed to a sidecar, which may not
+ * know them.
  */
 export const IGNORED_GATES: readonly string[] = [
-  "RollingUpdateSurge",
-  "WasmAllocation",
-  // Agones has removed these, and always behaves as if they were on.
   "ContainerPortAllocation",
   "CustomFasSyncInterval",
   "FleetAllocationOverflow",
@@ -86,9 +85,13 @@ export function parseFeatureGates(text: string): FeatureGates {
   return featureGates(given);
 }
 
-/** All gates as a query string with sorted names: what a game server's SDK container is given. */
-export function encodeFeatureGates(gates: FeatureGates): string {
+/** Gates that a sidecar does not use, and that its image may be too old to know. */
+export const NOT_FOR_SIDECARS: readonly FeatureGate[] = ["RollingUpdateSurge", "WasmAllocation"];
+
+/** The gates as a query string with sorted names. */
+export function encodeFeatureGates(gates: FeatureGates, omitted: readonly FeatureGate[] = []): string {
   return (Object.keys(FEATURE_GATES) as FeatureGate[])
+    .filter((name) => !omitted.includes(name))
     .sort()
     .map((name) => `${name}=${gates[name]}`)
     .join("&");

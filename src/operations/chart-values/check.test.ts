@@ -30,7 +30,7 @@ test("omits an invalid private key's value from the message", () => {
 });
 
 test("changes neither its argument nor the defaults", () => {
-  const given = { agones: { featureGates: "RollingUpdateSurge=true", ping: { udp: null } } };
+  const given = { agones: { featureGates: "SafeToEvict=true", ping: { udp: null } } };
   const copy = structuredClone(given);
   expect(checkChartValues(given)).toHaveLength(1);
   expect(given).toEqual(copy);

@@ -1,7 +1,7 @@
 /** The container that runs the SDK server beside the game. */
 
 import { LIST_MAX_ITEMS, SIDECAR_NAME } from "#api/agones/constants.ts";
-import { encodeFeatureGates, type FeatureGates } from "#api/agones/feature-gates.ts";
+import { encodeFeatureGates, type FeatureGates, NOT_FOR_SIDECARS } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Container, ResourceList, ResourceRequirements } from "#api/core/pod.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
@@ -42,7 +42,7 @@ export function buildSidecar(gameServer: GameServer, gates: FeatureGates, option
     env: [
       { name: "GAMESERVER_NAME", value: gameServer.metadata.name ?? "" },
       { name: "POD_NAMESPACE", valueFrom: { fieldRef: { fieldPath: "metadata.namespace" } } },
-      { name: "FEATURE_GATES", value: encodeFeatureGates(gates) },
+      { name: "FEATURE_GATES", value: encodeFeatureGates(gates, NOT_FOR_SIDECARS) },
       { name: "LOG_LEVEL", value: logLevel },
       { name: "REQUESTS_RATE_LIMIT", value: options.requestsRateLimit },
       // A variable rather than a flag, so that an Agones sidecar image still starts.

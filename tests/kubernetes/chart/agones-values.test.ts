@@ -33,8 +33,8 @@ const CASES: readonly (readonly [title: string, values: string, warned: readonly
     ["agones.crds.includeKubernetesPatchKeys"],
   ],
   [
-    "gates of newer and older releases",
-    "agones: {featureGates: RollingUpdateSurge=true&PlayerTracking=true&StateAllocationFilter=true}",
+    "gates of older releases",
+    "agones: {featureGates: SafeToEvict=true&PlayerTracking=true&StateAllocationFilter=true}",
     ["agones.featureGates", "agones.featureGates"],
     "agones.featureGates=PlayerTracking=true",
   ],

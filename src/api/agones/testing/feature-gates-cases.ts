@@ -31,7 +31,15 @@ export const gates: readonly GateCase[] = [
     "FleetAutoscaleRequestMetaData",
     "SidecarContainers",
   ),
-  ...stage("alpha", false, "PlayerTracking", "PlayerAllocationFilter", "WasmAutoscaler"),
+  ...stage(
+    "alpha",
+    false,
+    "PlayerTracking",
+    "PlayerAllocationFilter",
+    "RollingUpdateSurge",
+    "WasmAllocation",
+    "WasmAutoscaler",
+  ),
   ...stage("dev", false, "ProcessorAllocator"),
   ...stage("example", false, "Example"),
 ];
