@@ -234,6 +234,8 @@ func TestACrashRepeatsReadsAndFailsWrites(t *testing.T) {
 	for name, routes := range map[protocol]map[string]bool{
 		grpc: {
 			"GetGameServer": true, "Ready": false, "Allocate": false, "Shutdown": false, "SetLabel": false,
+			"POST /agones.dev.sdk.SDK/GetList":                 true,
+			"POST /agones.dev.sdk.SDK/AddListValue":            false,
 			"POST /agones.dev.sdk.beta.SDK/GetCounter":         true,
 			"POST /agones.dev.sdk.alpha.SDK/IsPlayerConnected": true,
 			"POST /agones.dev.sdk.beta.SDK/UpdateCounter":      false,
@@ -242,6 +244,7 @@ func TestACrashRepeatsReadsAndFailsWrites(t *testing.T) {
 		rest: {
 			"GetGameServer": true, "Ready": false, "SetLabel": false, "Report": false,
 			"GET /v1beta1/counters/kills": true, "PATCH /v1beta1/counters/kills": false,
+			"GET /lists/players": true, "POST /lists/players:addValue": false,
 		},
 	} {
 		for route, isRead := range routes {

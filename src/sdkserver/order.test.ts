@@ -12,7 +12,6 @@ import { transition } from "#rules/match/transition.ts";
 import { sdkMethods } from "./sdk-handlers.ts";
 import { ReusingServer } from "./testing/runs-fixture.ts";
 
-const METHODS = { ...SDK.method, ...BetaSDK.method };
 const OPEN = "agones.dev/sdk-open";
 const ROOM: GameServerAllocationSpec = {
   metadata: { labels: { [OPEN]: "false" }, annotations: { [OPEN]: "false" } },
@@ -28,8 +27,12 @@ class Game extends ReusingServer {
     this.api.create({ ...this.stored, spec: { ...this.stored.spec, ...spec } });
   }
 
-  call(name: keyof typeof METHODS, request: Record<string, unknown> = {}): Promise<unknown> {
-    const description: DescMethod = METHODS[name];
+  #calls = 0;
+
+  /** Calls for counters and lists alternate between the stable and the beta service, which must keep one order. */
+  call(name: keyof typeof SDK.method, request: Record<string, unknown> = {}): Promise<unknown> {
+    const beta = BetaSDK.methods.find(({ localName }) => localName === name);
+    const description: DescMethod = beta && this.#calls++ % 2 === 1 ? beta : SDK.method[name];
     const method = sdkMethods(this.runs.session, featureGates()).get(description);
     const [message, context] = [create(description.input, request), { signal: new AbortController().signal }];
     if (method?.kind === "unary") return this.until(method.call(message, context));

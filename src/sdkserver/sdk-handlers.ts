@@ -7,7 +7,7 @@ import { SDK as BetaSDK } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { mapAsync } from "#runtime/map-async.ts";
-import { alphaHandlers, betaHandlers, type Served } from "./counts/counts-handlers.ts";
+import { alphaHandlers, countHandlers, type Served } from "./counts/counts-handlers.ts";
 import type { GameServerSession } from "./game-server-session.ts";
 import { heldMs } from "./node/forwarder-protocol.ts";
 import { toSdkGameServer } from "./sdk-message.ts";
@@ -30,6 +30,7 @@ const nothing = async (kept: Promise<void>): Promise<Record<string, never>> => {
 };
 
 const coreHandlers: ServiceHandlers<typeof SDK, Served> = {
+  ...countHandlers,
   ready: (_request, context, { session }) => nothing(session.ready(heldMs(context))),
   allocate: (_request, _context, { session }) => nothing(session.take(() => session.allocate())),
   shutdown: (_request, context, { session }) => nothing(session.shutdown(heldMs(context))),
@@ -50,5 +51,5 @@ const coreHandlers: ServiceHandlers<typeof SDK, Served> = {
 const BINDINGS = [
   bindService(SDK, coreHandlers),
   bindService(AlphaSDK, alphaHandlers),
-  bindService(BetaSDK, betaHandlers),
+  bindService<typeof BetaSDK, Served>(BetaSDK, countHandlers),
 ];

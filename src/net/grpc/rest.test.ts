@@ -25,9 +25,18 @@ async function serve(
   beta: Partial<ServiceHandlers<typeof BetaSDK>> = {},
 ): Promise<string> {
   const nothing = () => ({});
+  const counts = {
+    getCounter: nothing,
+    updateCounter: nothing,
+    getList: nothing,
+    updateList: nothing,
+    addListValue: nothing,
+    removeListValue: nothing,
+  };
   const methods = boundMethods(
     undefined,
     bindService(SDK, {
+      ...counts,
       ready: nothing,
       allocate: nothing,
       shutdown: nothing,
@@ -42,15 +51,7 @@ async function serve(
       watchGameServer: async function* () {},
       ...sdk,
     }),
-    bindService(BetaSDK, {
-      getCounter: nothing,
-      updateCounter: nothing,
-      getList: nothing,
-      updateList: nothing,
-      addListValue: nothing,
-      removeListValue: nothing,
-      ...beta,
-    }),
+    bindService(BetaSDK, { ...counts, ...beta }),
   );
   const listener = await new RestListeners([SDK, BetaSDK], clock).open({ host: "127.0.0.1", port: 0, methods });
   listeners.push(listener);

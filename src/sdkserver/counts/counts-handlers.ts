@@ -1,10 +1,11 @@
-/** Handlers for counters and lists (beta) and players (alpha). Each fails if its feature gate is disabled. */
+/** Handlers for counters, lists and players. Each fails if its feature gate is disabled. */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ServiceHandlers } from "#net/grpc/handlers.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import type { SDK as AlphaSDK } from "#proto/gen/agones/dev/sdk/alpha/alpha_pb.ts";
 import type { SDK as BetaSDK } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
+import type { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { GameServerSession } from "../game-server-session.ts";
 import { counterOf, decideCounter } from "./decide-counter.ts";
@@ -26,7 +27,11 @@ export interface Served {
   readonly log?: Logger;
 }
 
-export const betaHandlers: ServiceHandlers<typeof BetaSDK, Served> = {
+/** The stable and the beta service have these calls, with messages that differ only in their names. */
+type CountHandlers = ServiceHandlers<typeof BetaSDK, Served> &
+  Pick<ServiceHandlers<typeof SDK, Served>, keyof typeof BetaSDK.method>;
+
+export const countHandlers: CountHandlers = {
   getCounter: async ({ name }, { signal }, { session, gates }) => {
     requireGate(gates, "CountsAndLists");
     return counterMessage(session.show(await session.readCounts(signal)), name);

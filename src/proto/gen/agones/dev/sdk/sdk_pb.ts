@@ -7,13 +7,15 @@
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_google_api_annotations } from "../../../google/api/annotations_pb.ts";
+import type { FieldMask } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_field_mask, file_google_protobuf_wrappers } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file agones/dev/sdk/sdk.proto.
  */
 export const file_agones_dev_sdk_sdk: GenFile = /*@__PURE__*/
-  fileDesc("ChhhZ29uZXMvZGV2L3Nkay9zZGsucHJvdG8SDmFnb25lcy5kZXYuc2RrIgcKBUVtcHR5IiYKCEtleVZhbHVlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCSIbCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDIvwLCgpHYW1lU2VydmVyEjoKC29iamVjdF9tZXRhGAEgASgLMiUuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhEi0KBHNwZWMYAiABKAsyHy5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyLlNwZWMSMQoGc3RhdHVzGAMgASgLMiEuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMakwMKCk9iamVjdE1ldGESDAoEbmFtZRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSCwoDdWlkGAMgASgJEhgKEHJlc291cmNlX3ZlcnNpb24YBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoAxIaChJjcmVhdGlvbl90aW1lc3RhbXAYBiABKAMSGgoSZGVsZXRpb25fdGltZXN0YW1wGAcgASgDEksKC2Fubm90YXRpb25zGAggAygLMjYuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhLkFubm90YXRpb25zRW50cnkSQQoGbGFiZWxzGAkgAygLMjEuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhLkxhYmVsc0VudHJ5GjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGqwBCgRTcGVjEjYKBmhlYWx0aBgBIAEoCzImLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3BlYy5IZWFsdGgabAoGSGVhbHRoEhAKCGRpc2FibGVkGAEgASgIEhYKDnBlcmlvZF9zZWNvbmRzGAIgASgFEhkKEWZhaWx1cmVfdGhyZXNob2xkGAMgASgFEh0KFWluaXRpYWxfZGVsYXlfc2Vjb25kcxgEIAEoBRqKBgoGU3RhdHVzEg0KBXN0YXRlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSPAoJYWRkcmVzc2VzGAcgAygLMikuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMuQWRkcmVzcxI1CgVwb3J0cxgDIAMoCzImLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLlBvcnQSPwoHcGxheWVycxgEIAEoCzIuLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLlBsYXllclN0YXR1cxJBCghjb3VudGVycxgFIAMoCzIvLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLkNvdW50ZXJzRW50cnkSOwoFbGlzdHMYBiADKAsyLC5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyLlN0YXR1cy5MaXN0c0VudHJ5GigKB0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGiIKBFBvcnQSDAoEbmFtZRgBIAEoCRIMCgRwb3J0GAIgASgFGjwKDFBsYXllclN0YXR1cxINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxILCgNpZHMYAyADKAkaMAoNQ291bnRlclN0YXR1cxINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxouCgpMaXN0U3RhdHVzEhAKCGNhcGFjaXR5GAEgASgDEg4KBnZhbHVlcxgCIAMoCRpgCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRI+CgV2YWx1ZRgCIAEoCzIvLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLkNvdW50ZXJTdGF0dXM6AjgBGloKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEjsKBXZhbHVlGAIgASgLMiwuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMuTGlzdFN0YXR1czoCOAEyhgYKA1NESxJICgVSZWFkeRIVLmFnb25lcy5kZXYuc2RrLkVtcHR5GhUuYWdvbmVzLmRldi5zZGsuRW1wdHkiEYLT5JMCCzoBKiIGL3JlYWR5Ek4KCEFsbG9jYXRlEhUuYWdvbmVzLmRldi5zZGsuRW1wdHkaFS5hZ29uZXMuZGV2LnNkay5FbXB0eSIUgtPkkwIOOgEqIgkvYWxsb2NhdGUSTgoIU2h1dGRvd24SFS5hZ29uZXMuZGV2LnNkay5FbXB0eRoVLmFnb25lcy5kZXYuc2RrLkVtcHR5IhSC0+STAg46ASoiCS9zaHV0ZG93bhJMCgZIZWFsdGgSFS5hZ29uZXMuZGV2LnNkay5FbXB0eRoVLmFnb25lcy5kZXYuc2RrLkVtcHR5IhKC0+STAgw6ASoiBy9oZWFsdGgoARJXCg1HZXRHYW1lU2VydmVyEhUuYWdvbmVzLmRldi5zZGsuRW1wdHkaGi5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyIhOC0+STAg0SCy9nYW1lc2VydmVyEmEKD1dhdGNoR2FtZVNlcnZlchIVLmFnb25lcy5kZXYuc2RrLkVtcHR5GhouYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlciIZgtPkkwITEhEvd2F0Y2gvZ2FtZXNlcnZlcjABElcKCFNldExhYmVsEhguYWdvbmVzLmRldi5zZGsuS2V5VmFsdWUaFS5hZ29uZXMuZGV2LnNkay5FbXB0eSIagtPkkwIUOgEqGg8vbWV0YWRhdGEvbGFiZWwSYQoNU2V0QW5ub3RhdGlvbhIYLmFnb25lcy5kZXYuc2RrLktleVZhbHVlGhUuYWdvbmVzLmRldi5zZGsuRW1wdHkiH4LT5JMCGToBKhoUL21ldGFkYXRhL2Fubm90YXRpb24STwoHUmVzZXJ2ZRIYLmFnb25lcy5kZXYuc2RrLkR1cmF0aW9uGhUuYWdvbmVzLmRldi5zZGsuRW1wdHkiE4LT5JMCDToBKiIIL3Jlc2VydmVCB1oFLi9zZGtiBnByb3RvMw", [file_google_api_annotations]);
+  fileDesc("ChhhZ29uZXMvZGV2L3Nkay9zZGsucHJvdG8SDmFnb25lcy5kZXYuc2RrIgcKBUVtcHR5IiYKCEtleVZhbHVlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCSIbCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDIvwLCgpHYW1lU2VydmVyEjoKC29iamVjdF9tZXRhGAEgASgLMiUuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhEi0KBHNwZWMYAiABKAsyHy5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyLlNwZWMSMQoGc3RhdHVzGAMgASgLMiEuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMakwMKCk9iamVjdE1ldGESDAoEbmFtZRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSCwoDdWlkGAMgASgJEhgKEHJlc291cmNlX3ZlcnNpb24YBCABKAkSEgoKZ2VuZXJhdGlvbhgFIAEoAxIaChJjcmVhdGlvbl90aW1lc3RhbXAYBiABKAMSGgoSZGVsZXRpb25fdGltZXN0YW1wGAcgASgDEksKC2Fubm90YXRpb25zGAggAygLMjYuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhLkFubm90YXRpb25zRW50cnkSQQoGbGFiZWxzGAkgAygLMjEuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5PYmplY3RNZXRhLkxhYmVsc0VudHJ5GjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGqwBCgRTcGVjEjYKBmhlYWx0aBgBIAEoCzImLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3BlYy5IZWFsdGgabAoGSGVhbHRoEhAKCGRpc2FibGVkGAEgASgIEhYKDnBlcmlvZF9zZWNvbmRzGAIgASgFEhkKEWZhaWx1cmVfdGhyZXNob2xkGAMgASgFEh0KFWluaXRpYWxfZGVsYXlfc2Vjb25kcxgEIAEoBRqKBgoGU3RhdHVzEg0KBXN0YXRlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSPAoJYWRkcmVzc2VzGAcgAygLMikuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMuQWRkcmVzcxI1CgVwb3J0cxgDIAMoCzImLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLlBvcnQSPwoHcGxheWVycxgEIAEoCzIuLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLlBsYXllclN0YXR1cxJBCghjb3VudGVycxgFIAMoCzIvLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLkNvdW50ZXJzRW50cnkSOwoFbGlzdHMYBiADKAsyLC5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyLlN0YXR1cy5MaXN0c0VudHJ5GigKB0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGiIKBFBvcnQSDAoEbmFtZRgBIAEoCRIMCgRwb3J0GAIgASgFGjwKDFBsYXllclN0YXR1cxINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxILCgNpZHMYAyADKAkaMAoNQ291bnRlclN0YXR1cxINCgVjb3VudBgBIAEoAxIQCghjYXBhY2l0eRgCIAEoAxouCgpMaXN0U3RhdHVzEhAKCGNhcGFjaXR5GAEgASgDEg4KBnZhbHVlcxgCIAMoCRpgCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRI+CgV2YWx1ZRgCIAEoCzIvLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIuU3RhdHVzLkNvdW50ZXJTdGF0dXM6AjgBGloKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEjsKBXZhbHVlGAIgASgLMiwuYWdvbmVzLmRldi5zZGsuR2FtZVNlcnZlci5TdGF0dXMuTGlzdFN0YXR1czoCOAEiOAoHQ291bnRlchIMCgRuYW1lGAEgASgJEg0KBWNvdW50GAIgASgDEhAKCGNhcGFjaXR5GAMgASgDIpIBChRDb3VudGVyVXBkYXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEioKBWNvdW50GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUSLQoIY2FwYWNpdHkYAyABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRIRCgljb3VudERpZmYYBCABKAMiIQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoCSJaChRVcGRhdGVDb3VudGVyUmVxdWVzdBJCChRjb3VudGVyVXBkYXRlUmVxdWVzdBgBIAEoCzIkLmFnb25lcy5kZXYuc2RrLkNvdW50ZXJVcGRhdGVSZXF1ZXN0IjYKBExpc3QSDAoEbmFtZRgBIAEoCRIQCghjYXBhY2l0eRgCIAEoAxIOCgZ2YWx1ZXMYAyADKAkiHgoOR2V0TGlzdFJlcXVlc3QSDAoEbmFtZRgBIAEoCSJoChFVcGRhdGVMaXN0UmVxdWVzdBIiCgRsaXN0GAEgASgLMhQuYWdvbmVzLmRldi5zZGsuTGlzdBIvCgt1cGRhdGVfbWFzaxgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2siMgoTQWRkTGlzdFZhbHVlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXZhbHVlGAIgASgJIjUKFlJlbW92ZUxpc3RWYWx1ZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoCTKmCwoDU0RLEkgKBVJlYWR5EhUuYWdvbmVzLmRldi5zZGsuRW1wdHkaFS5hZ29uZXMuZGV2LnNkay5FbXB0eSIRgtPkkwILOgEqIgYvcmVhZHkSTgoIQWxsb2NhdGUSFS5hZ29uZXMuZGV2LnNkay5FbXB0eRoVLmFnb25lcy5kZXYuc2RrLkVtcHR5IhSC0+STAg46ASoiCS9hbGxvY2F0ZRJOCghTaHV0ZG93bhIVLmFnb25lcy5kZXYuc2RrLkVtcHR5GhUuYWdvbmVzLmRldi5zZGsuRW1wdHkiFILT5JMCDjoBKiIJL3NodXRkb3duEkwKBkhlYWx0aBIVLmFnb25lcy5kZXYuc2RrLkVtcHR5GhUuYWdvbmVzLmRldi5zZGsuRW1wdHkiEoLT5JMCDDoBKiIHL2hlYWx0aCgBElcKDUdldEdhbWVTZXJ2ZXISFS5hZ29uZXMuZGV2LnNkay5FbXB0eRoaLmFnb25lcy5kZXYuc2RrLkdhbWVTZXJ2ZXIiE4LT5JMCDRILL2dhbWVzZXJ2ZXISYQoPV2F0Y2hHYW1lU2VydmVyEhUuYWdvbmVzLmRldi5zZGsuRW1wdHkaGi5hZ29uZXMuZGV2LnNkay5HYW1lU2VydmVyIhmC0+STAhMSES93YXRjaC9nYW1lc2VydmVyMAESVwoIU2V0TGFiZWwSGC5hZ29uZXMuZGV2LnNkay5LZXlWYWx1ZRoVLmFnb25lcy5kZXYuc2RrLkVtcHR5IhqC0+STAhQ6ASoaDy9tZXRhZGF0YS9sYWJlbBJhCg1TZXRBbm5vdGF0aW9uEhguYWdvbmVzLmRldi5zZGsuS2V5VmFsdWUaFS5hZ29uZXMuZGV2LnNkay5FbXB0eSIfgtPkkwIZOgEqGhQvbWV0YWRhdGEvYW5ub3RhdGlvbhJPCgdSZXNlcnZlEhguYWdvbmVzLmRldi5zZGsuRHVyYXRpb24aFS5hZ29uZXMuZGV2LnNkay5FbXB0eSITgtPkkwINOgEqIggvcmVzZXJ2ZRJiCgpHZXRDb3VudGVyEiEuYWdvbmVzLmRldi5zZGsuR2V0Q291bnRlclJlcXVlc3QaFy5hZ29uZXMuZGV2LnNkay5Db3VudGVyIhiC0+STAhISEC9jb3VudGVycy97bmFtZX0SkwEKDVVwZGF0ZUNvdW50ZXISJC5hZ29uZXMuZGV2LnNkay5VcGRhdGVDb3VudGVyUmVxdWVzdBoXLmFnb25lcy5kZXYuc2RrLkNvdW50ZXIiQ4LT5JMCPToUY291bnRlclVwZGF0ZVJlcXVlc3QyJS9jb3VudGVycy97Y291bnRlclVwZGF0ZVJlcXVlc3QubmFtZX0SVgoHR2V0TGlzdBIeLmFnb25lcy5kZXYuc2RrLkdldExpc3RSZXF1ZXN0GhQuYWdvbmVzLmRldi5zZGsuTGlzdCIVgtPkkwIPEg0vbGlzdHMve25hbWV9EmcKClVwZGF0ZUxpc3QSIS5hZ29uZXMuZGV2LnNkay5VcGRhdGVMaXN0UmVxdWVzdBoULmFnb25lcy5kZXYuc2RrLkxpc3QiIILT5JMCGjoEbGlzdDISL2xpc3RzL3tsaXN0Lm5hbWV9EmwKDEFkZExpc3RWYWx1ZRIjLmFnb25lcy5kZXYuc2RrLkFkZExpc3RWYWx1ZVJlcXVlc3QaFC5hZ29uZXMuZGV2LnNkay5MaXN0IiGC0+STAhs6ASoiFi9saXN0cy97bmFtZX06YWRkVmFsdWUSdQoPUmVtb3ZlTGlzdFZhbHVlEiYuYWdvbmVzLmRldi5zZGsuUmVtb3ZlTGlzdFZhbHVlUmVxdWVzdBoULmFnb25lcy5kZXYuc2RrLkxpc3QiJILT5JMCHjoBKiIZL2xpc3RzL3tuYW1lfTpyZW1vdmVWYWx1ZUIHWgUuL3Nka2IGcHJvdG8z", [file_google_api_annotations, file_google_protobuf_field_mask, file_google_protobuf_wrappers]);
 
 /**
  * @generated from message agones.dev.sdk.Empty
@@ -369,6 +371,213 @@ export const GameServer_Status_ListStatusSchema: GenMessage<GameServer_Status_Li
   messageDesc(file_agones_dev_sdk_sdk, 3, 2, 4);
 
 /**
+ * @generated from message agones.dev.sdk.Counter
+ */
+export type Counter = Message<"agones.dev.sdk.Counter"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: int64 count = 2;
+   */
+  count: bigint;
+
+  /**
+   * @generated from field: int64 capacity = 3;
+   */
+  capacity: bigint;
+};
+
+/**
+ * Describes the message agones.dev.sdk.Counter.
+ * Use `create(CounterSchema)` to create a new message.
+ */
+export const CounterSchema: GenMessage<Counter> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 4);
+
+/**
+ * @generated from message agones.dev.sdk.CounterUpdateRequest
+ */
+export type CounterUpdateRequest = Message<"agones.dev.sdk.CounterUpdateRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: google.protobuf.Int64Value count = 2;
+   */
+  count?: bigint | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Int64Value capacity = 3;
+   */
+  capacity?: bigint | undefined;
+
+  /**
+   * In camel case on the wire too.
+   *
+   * @generated from field: int64 countDiff = 4;
+   */
+  countDiff: bigint;
+};
+
+/**
+ * Describes the message agones.dev.sdk.CounterUpdateRequest.
+ * Use `create(CounterUpdateRequestSchema)` to create a new message.
+ */
+export const CounterUpdateRequestSchema: GenMessage<CounterUpdateRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 5);
+
+/**
+ * @generated from message agones.dev.sdk.GetCounterRequest
+ */
+export type GetCounterRequest = Message<"agones.dev.sdk.GetCounterRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message agones.dev.sdk.GetCounterRequest.
+ * Use `create(GetCounterRequestSchema)` to create a new message.
+ */
+export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 6);
+
+/**
+ * @generated from message agones.dev.sdk.UpdateCounterRequest
+ */
+export type UpdateCounterRequest = Message<"agones.dev.sdk.UpdateCounterRequest"> & {
+  /**
+   * @generated from field: agones.dev.sdk.CounterUpdateRequest counterUpdateRequest = 1;
+   */
+  counterUpdateRequest?: CounterUpdateRequest | undefined;
+};
+
+/**
+ * Describes the message agones.dev.sdk.UpdateCounterRequest.
+ * Use `create(UpdateCounterRequestSchema)` to create a new message.
+ */
+export const UpdateCounterRequestSchema: GenMessage<UpdateCounterRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 7);
+
+/**
+ * @generated from message agones.dev.sdk.List
+ */
+export type List = Message<"agones.dev.sdk.List"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: int64 capacity = 2;
+   */
+  capacity: bigint;
+
+  /**
+   * @generated from field: repeated string values = 3;
+   */
+  values: string[];
+};
+
+/**
+ * Describes the message agones.dev.sdk.List.
+ * Use `create(ListSchema)` to create a new message.
+ */
+export const ListSchema: GenMessage<List> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 8);
+
+/**
+ * @generated from message agones.dev.sdk.GetListRequest
+ */
+export type GetListRequest = Message<"agones.dev.sdk.GetListRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message agones.dev.sdk.GetListRequest.
+ * Use `create(GetListRequestSchema)` to create a new message.
+ */
+export const GetListRequestSchema: GenMessage<GetListRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 9);
+
+/**
+ * @generated from message agones.dev.sdk.UpdateListRequest
+ */
+export type UpdateListRequest = Message<"agones.dev.sdk.UpdateListRequest"> & {
+  /**
+   * @generated from field: agones.dev.sdk.List list = 1;
+   */
+  list?: List | undefined;
+
+  /**
+   * Paths within the list.
+   *
+   * @generated from field: google.protobuf.FieldMask update_mask = 2;
+   */
+  updateMask?: FieldMask | undefined;
+};
+
+/**
+ * Describes the message agones.dev.sdk.UpdateListRequest.
+ * Use `create(UpdateListRequestSchema)` to create a new message.
+ */
+export const UpdateListRequestSchema: GenMessage<UpdateListRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 10);
+
+/**
+ * @generated from message agones.dev.sdk.AddListValueRequest
+ */
+export type AddListValueRequest = Message<"agones.dev.sdk.AddListValueRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string value = 2;
+   */
+  value: string;
+};
+
+/**
+ * Describes the message agones.dev.sdk.AddListValueRequest.
+ * Use `create(AddListValueRequestSchema)` to create a new message.
+ */
+export const AddListValueRequestSchema: GenMessage<AddListValueRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 11);
+
+/**
+ * @generated from message agones.dev.sdk.RemoveListValueRequest
+ */
+export type RemoveListValueRequest = Message<"agones.dev.sdk.RemoveListValueRequest"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string value = 2;
+   */
+  value: string;
+};
+
+/**
+ * Describes the message agones.dev.sdk.RemoveListValueRequest.
+ * Use `create(RemoveListValueRequestSchema)` to create a new message.
+ */
+export const RemoveListValueRequestSchema: GenMessage<RemoveListValueRequest> = /*@__PURE__*/
+  messageDesc(file_agones_dev_sdk_sdk, 12);
+
+/**
  * @generated from service agones.dev.sdk.SDK
  */
 export const SDK: GenService<{
@@ -461,6 +670,60 @@ export const SDK: GenService<{
     methodKind: "unary";
     input: typeof DurationSchema;
     output: typeof EmptySchema;
+  },
+  /**
+   * Counters and lists. The beta service has the same calls.
+   *
+   * @generated from rpc agones.dev.sdk.SDK.GetCounter
+   */
+  getCounter: {
+    methodKind: "unary";
+    input: typeof GetCounterRequestSchema;
+    output: typeof CounterSchema;
+  },
+  /**
+   * Applies capacity, then count, then the difference; all of it or nothing.
+   *
+   * @generated from rpc agones.dev.sdk.SDK.UpdateCounter
+   */
+  updateCounter: {
+    methodKind: "unary";
+    input: typeof UpdateCounterRequestSchema;
+    output: typeof CounterSchema;
+  },
+  /**
+   * @generated from rpc agones.dev.sdk.SDK.GetList
+   */
+  getList: {
+    methodKind: "unary";
+    input: typeof GetListRequestSchema;
+    output: typeof ListSchema;
+  },
+  /**
+   * Replaces the fields the mask names.
+   *
+   * @generated from rpc agones.dev.sdk.SDK.UpdateList
+   */
+  updateList: {
+    methodKind: "unary";
+    input: typeof UpdateListRequestSchema;
+    output: typeof ListSchema;
+  },
+  /**
+   * @generated from rpc agones.dev.sdk.SDK.AddListValue
+   */
+  addListValue: {
+    methodKind: "unary";
+    input: typeof AddListValueRequestSchema;
+    output: typeof ListSchema;
+  },
+  /**
+   * @generated from rpc agones.dev.sdk.SDK.RemoveListValue
+   */
+  removeListValue: {
+    methodKind: "unary";
+    input: typeof RemoveListValueRequestSchema;
+    output: typeof ListSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_agones_dev_sdk_sdk, 0);

@@ -2,7 +2,7 @@
 // @generated from file agones/dev/sdk/beta/beta.proto (package agones.dev.sdk.beta, syntax proto3)
 /* eslint-disable */
 
-// Counters and lists, behind the gate CountsAndLists.
+// Counters and lists. The stable service has the same calls.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
