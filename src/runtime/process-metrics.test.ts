@@ -1,11 +1,13 @@
-import { collectDefaultMetrics, Registry } from "prom-client";
+import { collectDefaultMetrics, Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { processMetrics } from "./process-metrics.ts";
 
-test("has all of the library's default metrics", () => {
+test("has all of the library's default metrics, except the event loop's utilization", () => {
   const [own, usual] = [new Registry(), new Registry()];
   processMetrics(own);
-  collectDefaultMetrics({ register: usual, eventLoopMonitoringPrecision: 60_000 });
+  collectDefaultMetrics({ register: usual, eventLoopMonitoringPrecision: 60_000, eventLoopUtilizationTimeout: 60_000 });
+  usual.removeSingleMetric("nodejs_eventloop_utilization_summary");
+  usual.removeSingleMetric("nodejs_eventloop_utilization_histogram");
   const kinds = (registry: Registry) => new Map(registry.getMetricsAsArray().map(({ name, type }) => [name, type]));
   expect(kinds(own)).toEqual(kinds(usual));
 });

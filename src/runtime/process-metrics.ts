@@ -1,14 +1,25 @@
 import { createHistogram } from "node:perf_hooks";
-import { collectDefaultMetrics, Gauge, type Registry } from "prom-client";
+import { collectDefaultMetrics, Gauge, type Registry } from "@prometheus-io/client";
 import { MAX_TIMER_MS } from "./clock.ts";
 
+/** Registers the usual `process_*` and `nodejs_*` metrics. The library samples the event loop delay at this interval. */
+export function defaultMetrics(registry: Registry, delayIntervalMs: number): void {
+  // Sampling the event loop's utilization would wake an idle process ten times a second, and cannot be turned off.
+  collectDefaultMetrics({
+    register: registry,
+    eventLoopMonitoringPrecision: delayIntervalMs,
+    eventLoopUtilizationTimeout: MAX_TIMER_MS,
+  });
+  for (const kind of ["summary", "histogram"]) registry.removeSingleMetric(`nodejs_eventloop_utilization_${kind}`);
+}
+
 /**
- * Registers the usual `process_*` and `nodejs_*` metrics. The returned function takes samples of the event loop delay in seconds,
+ * Registers the default metrics. The returned function takes samples of the event loop delay in seconds,
  * and a scrape reports the statistics of those since the previous scrape.
  */
 export function processMetrics(registry: Registry): (seconds: number) => void {
   // The library's own event loop monitor cannot be turned off, and it reports its interval as delay.
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: MAX_TIMER_MS });
+  defaultMetrics(registry, MAX_TIMER_MS);
   const microseconds = createHistogram();
   const statistics = {
     min: () => microseconds.min,

@@ -1,4 +1,4 @@
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { createHealthChecks } from "./health.ts";
 import { cacheMetrics, clientMetrics, healthMetrics, loopDelayMetric, workQueueMetrics } from "./prometheus.ts";

@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, type Registry } from "prom-client";
+import { Counter, Gauge, Histogram, type Registry } from "@prometheus-io/client";
 import type { HealthChecks } from "./health.ts";
 import type { CacheMetrics, ClientMetrics, QueueState, WorkQueueMetrics } from "./metrics.ts";
 

@@ -10,6 +10,7 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { createSdkServers, type SdkServersOptions } from "./shared-server.ts";
 import { FakeGameServerApi, gameServer } from "./testing/fake-gameserver-api.ts";
+import { playerTracking } from "./testing/published-sdk.ts";
 import { connect, ENVIRONMENT, pod, serve } from "./testing/shared-server-fixture.ts";
 
 /** SDK servers with the given port options, backed by a fake API with one GameServer. */
@@ -77,7 +78,8 @@ describe("the published Node client", () => {
       code: 3,
       details: expect.stringMatching(/^invalid label key "a b": name part must consist of alphanumeric/),
     });
-    await expect(sdk.alpha.getPlayerCount()).rejects.toMatchObject({ code: 2, details: "PlayerTracking not enabled" });
+    const alpha = playerTracking(server.environment.AGONES_SDK_GRPC_PORT);
+    await expect(alpha.getPlayerCount()).rejects.toMatchObject({ code: 2, details: "PlayerTracking not enabled" });
   });
 
   it("can reconnect without failing the health check", async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import type { DescMethod, DescMethodUnary } from "@bufbuild/protobuf";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { pipelineToProcessor } from "#allocation/pipeline.ts";
 import { ProcessorClient } from "#allocation/processor/processor-client.ts";

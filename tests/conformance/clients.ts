@@ -30,11 +30,14 @@ export const CLIENTS: Readonly<Record<string, Client>> = {
   "migrated-rust": { sequences: SDK_SEQUENCES, modes: ["local mode"], build: migrateRust },
 };
 
-/** The `agones-node` game, with only its import changed. */
+/** The `agones-node` game, with only its imports changed. */
 async function migrateNode(w: Workspace): Promise<Command> {
   const consumer = await installNodeSdk(w);
   const source = readFileSync(join(ROOT, FOLDER, "node/npm.ts"), "utf8");
-  writeFileSync(join(consumer, "npm.ts"), source.replaceAll("@google-cloud/agones-sdk", "@stadion/sdk"));
+  writeFileSync(
+    join(consumer, "npm.ts"),
+    source.replace(/@google-cloud\/agones-sdk|agones-sdk-1\.61/g, "@stadion/sdk"),
+  );
   copyFileSync(join(ROOT, FOLDER, "node/game.ts"), join(consumer, "game.ts"));
   return [process.execPath, join(consumer, "npm.ts")];
 }

@@ -1,6 +1,6 @@
 /** An allocator whose other clusters are scripted, on a real API server and a fake clock. */
 import { create } from "@bufbuild/protobuf";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { onTestFinished } from "vitest";
 import { failure, NO_SERVER, overloaded, Refusal } from "#allocation/failure.ts";
 import { allocated, chain, failed, type Outcome, refused } from "#allocation/outcome.ts";

@@ -1,4 +1,4 @@
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import type { Allocate } from "#allocation/outcome.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";

@@ -1,14 +1,11 @@
 /** The SDK server as a separate process, started as in its image, and the published client for it. */
 import { join } from "node:path";
-import AgonesSDKModule from "@google-cloud/agones-sdk";
-import { vi } from "vitest";
+import { type PublishedSdk, publishedSdk } from "#sdkserver/testing/published-sdk.ts";
 import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../../tools/build/sidecar/command.ts";
 import { eventually, type WaitOptions } from "./eventually.ts";
 import { Program } from "./program.ts";
 
-// The types that the package publishes do not fit what it exports.
-const AgonesSDK = AgonesSDKModule as unknown as typeof AgonesSDKModule.default;
-export type Sdk = InstanceType<typeof AgonesSDK>;
+export type Sdk = PublishedSdk;
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
@@ -44,9 +41,7 @@ export class SdkServerProgram extends Program {
 
   /** A connected client. */
   async client(): Promise<Sdk> {
-    vi.stubEnv("AGONES_SDK_GRPC_PORT", String((await this.ports()).grpcPort));
-    const sdk = new AgonesSDK();
-    vi.unstubAllEnvs();
+    const sdk = publishedSdk((await this.ports()).grpcPort);
     this.#clients.push(sdk);
     await sdk.connect();
     return sdk;

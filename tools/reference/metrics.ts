@@ -1,6 +1,6 @@
 /** Every metric that `runtime/prometheus.ts` and the controllers can register. */
 
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { expiryMetric } from "#allocation/report/expiry-reporter.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";

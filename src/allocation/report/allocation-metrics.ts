@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, type Registry } from "prom-client";
+import { Counter, Gauge, Histogram, type Registry } from "@prometheus-io/client";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";

@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from "prom-client";
+import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 import type { ClusterExplanation } from "#api/allocation/placement.ts";
 import { objectKey } from "#api/meta/object.ts";
 import {

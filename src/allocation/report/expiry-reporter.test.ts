@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { expect, onTestFinished, test } from "vitest";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { AllocatorToken } from "#api/allocation/token.ts";

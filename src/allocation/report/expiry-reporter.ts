@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { Gauge, type Registry } from "prom-client";
+import { Gauge, type Registry } from "@prometheus-io/client";
 import type { ExpiringCredential } from "#api/allocation/coordination.ts";
 import type { AllocatorToken } from "#api/allocation/token.ts";
 import { timeText } from "#api/meta/time.ts";

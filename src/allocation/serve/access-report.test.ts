@@ -1,5 +1,5 @@
 import { get } from "node:https";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { parseCertificates } from "#net/tls/pem.ts";
 import type { KeyAndCertificate } from "#net/tls/self-signed.ts";

@@ -1,7 +1,7 @@
 /** Logs and counts who calls the allocator and who is rejected. No caller can flood the log or the metric labels. */
 import type { X509Certificate } from "node:crypto";
+import { Counter, type Registry } from "@prometheus-io/client";
 import { LRUCache } from "lru-cache";
-import { Counter, type Registry } from "prom-client";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";

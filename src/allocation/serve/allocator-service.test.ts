@@ -1,6 +1,6 @@
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { describe, expect, test } from "vitest";
 import { MAX_REQUEST_BYTES, MAX_SELECTORS } from "#api/allocation/limits.ts";
 import { statusError } from "#api/meta/status.ts";

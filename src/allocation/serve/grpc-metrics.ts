@@ -1,5 +1,5 @@
 /** The gRPC server metrics that Agones' allocator exports. REST calls are not counted. */
-import { Counter, exponentialBuckets, Histogram, type Registry } from "prom-client";
+import { Counter, exponentialBuckets, Histogram, type Registry } from "@prometheus-io/client";
 import { RPC_CODES } from "#net/grpc/rpc-error.ts";
 
 export type GrpcMetrics = (call: {
@@ -17,7 +17,7 @@ const MILLISECONDS = [
 
 export function grpcMetrics(registry: Registry): GrpcMetrics {
   const registers = [registry];
-  const histogram = (name: string, help: string, buckets: number[]): Histogram =>
+  const histogram = (name: string, help: string, buckets: number[]): Histogram<"grpc_server_method"> =>
     new Histogram({
       name: `agones_grpc_io_server_${name}`,
       help,

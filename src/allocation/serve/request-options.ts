@@ -1,6 +1,6 @@
 /** The options beside a request's body, which the allocator service and the aggregated API read alike. */
 
-import { Counter, type Registry } from "prom-client";
+import { Counter, type Registry } from "@prometheus-io/client";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest } from "#api/meta/status.ts";
 import type { CallHint } from "../call.ts";

@@ -1,5 +1,5 @@
 import type { AddressInfo } from "node:net";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { execCredentials } from "#kube/config/exec-credentials.ts";

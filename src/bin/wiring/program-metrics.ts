@@ -7,7 +7,7 @@ import type { HealthChecks } from "#runtime/health.ts";
 /** Loaded on demand, because importing the metrics library takes about 100 ms. */
 export async function programMetrics(health: HealthChecks, clock: Clock) {
   const [{ Registry }, prometheus, { processMetrics }] = await Promise.all([
-    import("prom-client"),
+    import("@prometheus-io/client"),
     import("#runtime/prometheus.ts"),
     import("#runtime/process-metrics.ts"),
   ]);

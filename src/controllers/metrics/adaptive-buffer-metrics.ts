@@ -1,4 +1,4 @@
-import { Gauge, type Registry } from "prom-client";
+import { Gauge, type Registry } from "@prometheus-io/client";
 import type { AdaptiveBufferStatus, FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { autoscalerLabels } from "./autoscaler-samples.ts";
 

@@ -1,4 +1,4 @@
-import { Histogram, type Registry } from "prom-client";
+import { Histogram, type Registry } from "@prometheus-io/client";
 import type { CreationMetrics } from "#runtime/metrics.ts";
 
 /** Import this module lazily: its metrics library takes about 100 ms to load. */

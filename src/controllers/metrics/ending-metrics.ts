@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from "prom-client";
+import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 import { END_REASONS, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Clock } from "#runtime/clock.ts";

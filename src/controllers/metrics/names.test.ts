@@ -1,5 +1,5 @@
 /** Dashboards and alerts depend on these metric names, types, labels and buckets. */
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Informer } from "#kube/runtime/informer.ts";

@@ -2,7 +2,7 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { collectDefaultMetrics, Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { AllocationEngine } from "#allocation/engine.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
@@ -26,6 +26,7 @@ import { readManifests } from "#operations/manifests.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { ConfigError } from "#runtime/config.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { defaultMetrics } from "#runtime/process-metrics.ts";
 import { cacheMetrics, clientMetrics, droppedEventsMetric, workQueueMetrics } from "#runtime/prometheus.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { SocketTable } from "#runtime/socket-table.ts";
@@ -67,7 +68,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   const transport = inProcessTransport((request) => api.handler(request), user);
   const registry = new Registry();
   // The default precision would wake an idle cluster a hundred times a second.
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 1000 });
+  defaultMetrics(registry, 1000);
   const client = createClient(measuredTransport(transport, clientMetrics(registry), clock));
   eventBudgetOf(client, clock).onDropped = droppedEventsMetric(registry);
   const sockets = new SocketTable(clock);

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Gauge, Registry } from "prom-client";
+import { Gauge, Registry } from "@prometheus-io/client";
 import { expect, onTestFinished, test } from "vitest";
 import { metricsHandler } from "./metrics-handler.ts";
 

@@ -1,5 +1,5 @@
 import type { RequestListener } from "node:http";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 /** Serves current values at `GET /metrics` in the Prometheus text format. Other paths get 404. */
 export function metricsHandler(registry: Registry): RequestListener {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import { FakeGameServerApi, gameServer } from "../testing/fake-gameserver-api.ts";
+import { playerTracking } from "../testing/published-sdk.ts";
 import { connect, serve } from "../testing/shared-server-fixture.ts";
 
 const api = () =>
@@ -45,7 +46,7 @@ describe("the published Node client", () => {
 
   it("tracks players", async () => {
     const { api: stored, server } = await serve({ api: api(), environment: { FEATURE_GATES: "PlayerTracking=true" } });
-    const { alpha } = (await connect(server)) as unknown as { alpha: Alpha };
+    const alpha = playerTracking(server.environment.AGONES_SDK_GRPC_PORT);
     await alpha.setPlayerCapacity(10);
     expect(await alpha.getPlayerCapacity()).toBe(10);
     expect(await alpha.playerConnect("1234")).toBe(true);
@@ -96,14 +97,14 @@ describe("the published Node client", () => {
 });
 
 describe("REST", () => {
-  it("returns the updated value, and the next read agrees", async () => {
+  it.each(["", "/v1beta1"])("returns the updated value, and the next read agrees, below %j", async (prefix) => {
     const { post } = await serve({ api: api() });
     const request = async (method: string, path: string, body?: object) => {
       const { status, text } = await post(path, body && JSON.stringify(body), method);
       return { status, body: JSON.parse(text) };
     };
-    const rooms = "/v1beta1/counters/rooms";
-    const players = "/v1beta1/lists/players";
+    const rooms = `${prefix}/counters/rooms`;
+    const players = `${prefix}/lists/players`;
     for (const [method, path, body, expected] of [
       ["PATCH", rooms, { countDiff: "-1", capacity: "42" }, { name: "rooms", count: "0", capacity: "42" }],
       ["PATCH", rooms, { count: "40", capacity: 42 }, { name: "rooms", count: "40", capacity: "42" }],
@@ -215,16 +216,6 @@ interface Beta {
   setListCapacity(key: string, amount: number): Promise<void>;
   appendListValue(key: string, value: string): Promise<void>;
   deleteListValue(key: string, value: string): Promise<void>;
-}
-
-interface Alpha {
-  getPlayerCapacity(): Promise<number>;
-  setPlayerCapacity(capacity: number): Promise<unknown>;
-  playerConnect(id: string): Promise<boolean>;
-  playerDisconnect(id: string): Promise<boolean>;
-  isPlayerConnected(id: string): Promise<boolean>;
-  getPlayerCount(): Promise<number>;
-  getConnectedPlayers(): Promise<string[]>;
 }
 
 it("a launched game's initial count keeps its allocation's, although its SDK has checked the connection", async () => {

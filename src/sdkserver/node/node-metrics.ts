@@ -1,4 +1,4 @@
-import { Counter, Gauge, type Registry } from "prom-client";
+import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 
 export type Refusal = "unknown_caller" | "unconfirmed_caller" | "connection_limit" | "call_limit";
 

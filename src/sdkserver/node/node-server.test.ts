@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { describe, expect, test, vi } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";

@@ -1,5 +1,5 @@
 /** A shared SDK server with real ports against the fake API, and the published client of its game, for tests. */
-import AgonesSDKModule from "@google-cloud/agones-sdk";
+
 import { onTestFinished } from "vitest";
 import type { Pod } from "#api/core/pod.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -9,9 +9,7 @@ import { type Logger, silentLogger } from "#runtime/logger.ts";
 import type { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { createSdkServers, type SdkServer, type SdkServersOptions } from "../shared-server.ts";
 import { FakeGameServerApi } from "./fake-gameserver-api.ts";
-
-// The types that the package publishes do not fit what it exports.
-const AgonesSDK = AgonesSDKModule as unknown as typeof AgonesSDKModule.default;
+import { publishedSdk } from "./published-sdk.ts";
 
 export const pod: Pod = {
   apiVersion: "v1",
@@ -73,8 +71,7 @@ export async function serve(
 }
 
 export async function connect(server: SdkServer) {
-  process.env.AGONES_SDK_GRPC_PORT = server.environment.AGONES_SDK_GRPC_PORT;
-  const sdk = new AgonesSDK();
+  const sdk = publishedSdk(server.environment.AGONES_SDK_GRPC_PORT);
   onTestFinished(() => sdk.close());
   await sdk.connect();
   return sdk;

@@ -2,6 +2,7 @@
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, inject, test } from "vitest";
+import { playerTracking } from "#sdkserver/testing/published-sdk.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { Program, run } from "#tests/process-harness/program.ts";
 import { type Sdk, SdkServerProgram } from "#tests/process-harness/sdk-server.ts";
@@ -202,7 +203,8 @@ async function conform(sdk: Sdk, program: SdkServerProgram): Promise<void> {
   await sdk.setLabel("timestamp", String(objectMeta?.creationTimestamp));
   await sdk.setAnnotation("uid", uid);
   // The types that the package publishes lack it.
-  const { alpha, beta } = sdk as Sdk & { beta: Beta };
+  const { beta } = sdk as Sdk & { beta: Beta };
+  const alpha = playerTracking((await program.ports()).grpcPort);
   expect(await beta.getCounterCount("rooms")).toBe(1);
   await beta.incrementCounter("rooms", 9);
   await beta.decrementCounter("rooms", 10);

@@ -1,13 +1,13 @@
 /** Counters, lists and players of a game that uses the published SDK, as fleets, matchmakers and the game see them. */
-import AgonesSDKModule from "@google-cloud/agones-sdk";
-import { expect, it, vi } from "vitest";
+
+import { expect, it } from "vitest";
+import { type PublishedSdk, playerTracking, publishedSdk } from "#sdkserver/testing/published-sdk.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { fleet, gameServer } from "#tests/process-harness/manifests.ts";
 import { killAll, readProcess } from "#tests/process-harness/processes.ts";
 
-// The types that the package publishes do not fit what it exports, and lack the calls for counters and lists.
-const AgonesSDK = AgonesSDKModule as unknown as typeof AgonesSDKModule.default;
+// The types that the package publishes lack the calls for counters and lists.
 interface Beta {
   getCounterCount(key: string): Promise<number>;
   incrementCounter(key: string, amount: number): Promise<void>;
@@ -17,7 +17,7 @@ interface Beta {
   deleteListValue(key: string, value: string): Promise<void>;
   setListCapacity(key: string, capacity: number): Promise<void>;
 }
-type Sdk = InstanceType<typeof AgonesSDK> & { readonly beta: Beta };
+type Sdk = PublishedSdk & { readonly beta: Beta };
 
 const GATES = ["--feature-gates", "PlayerTracking=true"];
 const cluster = useCluster("--no-quick-start", ...GATES);
@@ -26,11 +26,11 @@ const counts = {
   lists: { players: { capacity: 5, values: ["first"] } },
 };
 
+const portOf = async (name: string | undefined) =>
+  readProcess(await eventually(() => cluster.pid(name)))?.environment.AGONES_SDK_GRPC_PORT;
+
 async function sdkOf(name: string | undefined): Promise<Sdk> {
-  const pid = await eventually(() => cluster.pid(name));
-  vi.stubEnv("AGONES_SDK_GRPC_PORT", readProcess(pid)?.environment.AGONES_SDK_GRPC_PORT);
-  const sdk = new AgonesSDK() as Sdk;
-  vi.unstubAllEnvs();
+  const sdk = publishedSdk(await portOf(name)) as Sdk;
   await sdk.connect();
   return sdk;
 }
@@ -119,16 +119,17 @@ it("player connects and disconnects respect the capacity and appear in status.pl
   await cluster.stadion("apply -f -", { input: gameServer("tracked") });
   await cluster.server("tracked");
   const sdk = await sdkOf("tracked");
-  expect(await sdk.alpha.getPlayerCapacity()).toBe(0);
-  await expect(sdk.alpha.playerConnect("early")).rejects.toMatchObject({
+  const alpha = playerTracking(await portOf("tracked"));
+  expect(await alpha.getPlayerCapacity()).toBe(0);
+  await expect(alpha.playerConnect("early")).rejects.toMatchObject({
     code: 2,
     details: "players are already at capacity",
   });
-  await sdk.alpha.setPlayerCapacity(2);
-  expect(await sdk.alpha.playerConnect("one")).toBe(true);
-  expect(await sdk.alpha.playerConnect("two")).toBe(true);
-  expect(await sdk.alpha.playerDisconnect("one")).toBe(true);
-  expect(await sdk.alpha.getConnectedPlayers()).toEqual(["two"]);
+  await alpha.setPlayerCapacity(2);
+  expect(await alpha.playerConnect("one")).toBe(true);
+  expect(await alpha.playerConnect("two")).toBe(true);
+  expect(await alpha.playerDisconnect("one")).toBe(true);
+  expect(await alpha.getConnectedPlayers()).toEqual(["two"]);
   await eventually(async () =>
     expect((await cluster.server("tracked")).status?.players).toEqual({ count: 1, capacity: 2, ids: ["two"] }),
   );

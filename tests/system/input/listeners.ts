@@ -1,7 +1,7 @@
 /** Every kind of HTTP and gRPC listener, opened in this process with a clock that the test moves. */
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { onTestFinished } from "vitest";
 import type { Allocate } from "#allocation/outcome.ts";
 import { openProcessorServer } from "#allocation/processor/processor-server.ts";

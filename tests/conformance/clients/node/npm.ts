@@ -1,5 +1,6 @@
 /** A game with the npm package `@google-cloud/agones-sdk`. */
 import AgonesSDKModule from "@google-cloud/agones-sdk";
+import OlderSDKModule from "agones-sdk-1.61";
 import { play, Refusal, type SeenGameServer } from "./game.ts";
 
 // The types that the package publishes do not fit what it exports, and lack counters and lists.
@@ -8,7 +9,9 @@ type Sdk = InstanceType<typeof AgonesSDK>;
 type Server = Awaited<ReturnType<Sdk["getGameServer"]>>;
 type Group = Readonly<Record<string, (...values: (string | number)[]) => Promise<unknown>>>;
 
-const sdk = new AgonesSDK() as Sdk & { readonly alpha: Group; readonly beta: Group };
+const sdk = new AgonesSDK() as Sdk & { readonly beta: Group };
+// Agones 1.63 removed player tracking from its SDK.
+const { alpha } = new (OlderSDKModule as unknown as new () => { readonly alpha: Group })();
 await sdk.connect();
 
 const seen = ({ objectMeta, status }: Server): SeenGameServer => ({
@@ -73,12 +76,12 @@ await play({
     delete: of(sdk.beta, "deleteListValue"),
     "list-capacity": of(sdk.beta, "getListCapacity"),
     "set-list-capacity": of(sdk.beta, "setListCapacity", 1),
-    "set-player-capacity": of(sdk.alpha, "setPlayerCapacity", 0),
-    "player-capacity": of(sdk.alpha, "getPlayerCapacity"),
-    "player-connect": of(sdk.alpha, "playerConnect"),
-    "player-connected": of(sdk.alpha, "isPlayerConnected"),
-    players: of(sdk.alpha, "getConnectedPlayers"),
-    "player-disconnect": of(sdk.alpha, "playerDisconnect"),
-    "player-count": of(sdk.alpha, "getPlayerCount"),
+    "set-player-capacity": of(alpha, "setPlayerCapacity", 0),
+    "player-capacity": of(alpha, "getPlayerCapacity"),
+    "player-connect": of(alpha, "playerConnect"),
+    "player-connected": of(alpha, "isPlayerConnected"),
+    players: of(alpha, "getConnectedPlayers"),
+    "player-disconnect": of(alpha, "playerDisconnect"),
+    "player-count": of(alpha, "getPlayerCount"),
   },
 });
