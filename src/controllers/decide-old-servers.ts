@@ -75,8 +75,12 @@ export function decidePredecessors(snapshot: SetSnapshot): OldServers {
   return { awaited, recheckAfterMs: recheckAfterMs ?? (awaited.length > 0 ? MAX_RECHECK_MS : undefined) };
 }
 
+/** True if what the fleet's games save outlasts them. `keepsFiles`: that needs no volume. */
+export const savesPersist = (fleet: Fleet, keepsFiles: boolean | undefined): boolean =>
+  !!keepsFiles || alwaysAwaitsExits(fleet) || hasPersistentVolume(fleet.spec.template);
+
 /** True if the game can save to a volume that outlasts its Pod. A volume that names no source is an `emptyDir`. */
-function hasPersistentVolume({ spec }: GameServer): boolean {
+function hasPersistentVolume({ spec }: Pick<GameServer, "spec">): boolean {
   const { volumes = [], containers = [], initContainers = [] } = spec.template.spec ?? {};
   const mounts = [...containers, ...initContainers].flatMap(({ volumeMounts }) => volumeMounts ?? []);
   return volumes.some(({ name, ...sources }) => {

@@ -112,6 +112,20 @@ test.each([
   expect(messages[0]).toMatch(/old has 2 players.* 10m/);
 });
 
+test("servers above the replicas are no surplus once the fleet reports that it keeps them", async () => {
+  shown.servers = [server("a", "Ready"), server("b", "Ready"), server("old", "Allocated")];
+  const conditions = [{ type: "Progressing", reason: "UpToDate", observedGeneration: 1 }];
+  const status = { replicas: 3, readyReplicas: 2, conditions };
+  const get = async () => ({ metadata: { generation: 2 }, spec: { replicas: 2 }, status });
+  let isOver = false;
+  const waiting = wait({ client: { ...client, get } as unknown as Client }).finally(() => (isOver = true));
+  await clock.advance(1000);
+  expect(isOver).toBe(false);
+  status.conditions = conditions.map((each) => ({ ...each, observedGeneration: 2 }));
+  await clock.advance(1000);
+  expect(await waiting).toHaveLength(3);
+});
+
 test("throttles progress messages for states before Ready", async () => {
   const waiting = wait({ timeoutMs: 8000 });
   waiting.catch(() => {});

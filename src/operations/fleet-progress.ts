@@ -6,6 +6,7 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { EVENTS } from "#api/core/resources.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
@@ -98,7 +99,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     }
     const [target, current, { items }] = seen;
     about.see(items);
-    const wanted = current.spec.replicas ?? 0;
+    const wanted = sizeOf(current);
     // A development server can have the fleet's label without belonging to the fleet.
     const existing = items.filter((server) => !server.metadata.deletionTimestamp && !isDevelopment(server));
     const living = withoutReplacedWaits(existing, current, target);
@@ -126,6 +127,13 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     await changed;
     signal.throwIfAborted();
   }
+}
+
+/** With the feature gate RollingUpdateSurge, a fleet that is up to date can stay above its replicas while old matches last. */
+function sizeOf({ metadata, spec, status }: Fleet): number {
+  const { reason, observedGeneration } = conditionOf(status?.conditions, "Progressing") ?? {};
+  const isSettled = reason === "UpToDate" && observedGeneration === metadata.generation;
+  return Math.max(spec.replicas ?? 0, (isSettled && status?.readyReplicas && status.replicas) || 0);
 }
 
 function stillWaiting({ dataDir, fleet, namespace }: WaitOptions): string {

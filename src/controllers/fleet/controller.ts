@@ -13,7 +13,7 @@ import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { decideOldServers, type OldServers } from "../decide-old-servers.ts";
+import { decideOldServers, type OldServers, savesPersist } from "../decide-old-servers.ts";
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
@@ -157,6 +157,7 @@ class FleetReconciler {
       isAutoscaled: autoscaling !== undefined,
       hasBehavior: !!autoscaling?.hasBehavior,
       occupied: stopping.awaited.filter(waitsForPlayers).length,
+      surges: this.#surges(fleet),
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -181,6 +182,13 @@ class FleetReconciler {
     ];
     const waitMs = Math.min(...waits.map((ms) => ms ?? Infinity));
     if (waitMs < Infinity) return { requeueAfterMs: waitMs };
+  }
+
+  /** A second game beside the match of a fleet of one would load an older save. */
+  #surges(fleet: Fleet): boolean {
+    const { gates, keepsFiles } = this.#options;
+    if (!gates.RollingUpdateSurge || fleet.spec.strategy?.type === "Recreate") return false;
+    return fleet.spec.replicas !== 1 || !savesPersist(fleet, keepsFiles);
   }
 
   /** The servers of the sets `old` that Recreate waits for. */

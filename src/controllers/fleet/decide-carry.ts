@@ -2,7 +2,7 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { type Health, isBehind, shortageOf, troubleOf } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
-import { maxSurge, maxUnavailable, replicaCounts, sum } from "./decide-shrink.ts";
+import { maxSurge, maxUnavailable, replicaCounts, replicasLeft, sum } from "./decide-shrink.ts";
 import type { CarriedSizing } from "./decide-stage.ts";
 
 /** How many servers each set of a fleet should have now. */
@@ -15,6 +15,7 @@ export interface Sizes {
 interface CarrySnapshot extends Pick<Revisions, "current" | "old" | "fallback"> {
   readonly fleet: Fleet;
   readonly health: Health;
+  readonly surges: boolean;
 }
 
 interface View extends CarrySnapshot, Pick<CarriedSizing, "carrier" | "keepsOne"> {
@@ -48,7 +49,7 @@ export function decideCarry(snapshot: CarrySnapshot, sizing: CarriedSizing): Siz
     others: old.filter((set) => set !== sizing.carrier).toReversed(),
     desired,
     idle: Math.max(0, free - replicaCounts(current).busy),
-    left: Math.max(1, free),
+    left: Math.max(1, replicasLeft(fleet, old, snapshot.surges)),
   };
   switch (sizing.mode) {
     case "Trial":

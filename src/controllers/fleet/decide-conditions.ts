@@ -6,7 +6,7 @@ import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { type ConditionState, withConditions } from "../decide-conditions.ts";
 import { troubleOf, waitingOf } from "./decide-health.ts";
 import type { RolloutPlan } from "./decide-rollout.ts";
-import { type ReplicaCounts, replicaCounts, sum } from "./decide-shrink.ts";
+import { type ReplicaCounts, replicaCounts, replicasLeft, sum } from "./decide-shrink.ts";
 
 export interface ConditionsSnapshot {
   readonly fleet: Fleet;
@@ -23,6 +23,8 @@ type FleetConditionState<T extends keyof typeof FLEET_CONDITIONS> = ConditionSta
 interface View {
   readonly rollout: RolloutStatus;
   readonly wanted: number;
+  /** The size that the current set should reach. */
+  readonly left: number;
   readonly inCurrent: ReplicaCounts;
   readonly inOld: readonly ReplicaCounts[];
   /** Why up-to-date servers are failing to start, if they are. */
@@ -48,6 +50,7 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
   const inOld = old.map(replicaCounts);
   const view: View = {
     wanted: fleet.spec.replicas ?? 0,
+    left: replicasLeft(fleet, old, plan.surges),
     inCurrent: replicaCounts(current),
     inOld,
     rollout,
@@ -96,15 +99,14 @@ function available(view: View): FleetConditionState<"Available"> {
 function progressing({
   rollout,
   wanted,
+  left,
   inCurrent,
   stall,
   waiting,
   rolling,
-  busyInOld,
 }: View): FleetConditionState<"Progressing"> {
   const { phase, reason, message: progress = "" } = rollout;
   if (phase === "Aborted" || phase === "Paused") return { status: "False", reason: phase, message: progress };
-  const left = Math.max(0, wanted - busyInOld);
   const up = inCurrent.ready + inCurrent.busy;
   const onlyOutdated = wanted > 0 && left === 0 && up === 0;
   const isRolling = rolling || onlyOutdated;

@@ -26,6 +26,8 @@ export interface RolloutSnapshot {
   readonly hasBehavior?: boolean;
   /** Old servers that keep their place while they wait for their players. Like a match, they leave a rollout complete. */
   readonly occupied?: number;
+  /** Old servers in use may take the fleet above its replicas, by its surge. */
+  readonly surges?: boolean;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -33,6 +35,7 @@ export interface RolloutSnapshot {
 export interface RolloutPlan extends Revisions {
   readonly health: Health;
   readonly sizing: Sizing;
+  readonly surges: boolean;
   /** The old sets that are a last resort for new players. */
   readonly rejected: readonly GameServerSet[];
   /** The current set's percentage of allocations, if that is limited. */
@@ -42,7 +45,7 @@ export interface RolloutPlan extends Revisions {
 }
 
 export function decideRollout(input: RolloutSnapshot): RolloutPlan {
-  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, occupied = 0, now } = input;
+  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, occupied = 0, surges = false, now } = input;
   const { current, old, fallback } = revisions;
   const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
   const candidates = observation?.candidates ?? [];
@@ -83,6 +86,7 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
     health,
     fallback: fallback?.metadata.name === rollout.stableGameServerSet ? fallback : undefined,
     sizing,
+    surges,
     rejected,
     weight: rules.isRejected ? 0 : sizing.mode === "Split" ? sizing.percent : undefined,
     recheckAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,

@@ -7,7 +7,7 @@ import { isBehind } from "./decide-health.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
 import { withOverflow } from "./decide-overflow.ts";
 import type { RolloutPlan } from "./decide-rollout.ts";
-import { decideShrink, maxSurge, replicaCounts, type ShrinkSnapshot, sum } from "./decide-shrink.ts";
+import { decideShrink, maxSurge, replicaCounts, replicasLeft, type ShrinkSnapshot, sum } from "./decide-shrink.ts";
 
 export interface FleetDecision {
   readonly sizes: Sizes;
@@ -29,7 +29,7 @@ export function decideSets(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaite
 }
 
 function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: number): Sizes {
-  const { current, old, health, sizing } = plan;
+  const { current, old, health, sizing, surges } = plan;
   // A scale to zero stops every idle server at once, whatever the mode.
   if (sizing.mode === "Recreate" || !fleet.spec.replicas) return recreate({ fleet, current, old }, awaited);
   if (sizing.mode !== "Roll") return withOverflow(decideCarry({ ...plan, fleet }, sizing), { ...plan, fleet });
@@ -38,7 +38,7 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
   const isIrreversible = lacksSafeguards(fleet, plan) && !blocksUndo(plan);
-  const sizes = roll({ ...mature, old, fix, replacing, isDraining, isIrreversible }, sizing.keepsOne);
+  const sizes = roll({ ...mature, old, fix, surges, replacing, isDraining, isIrreversible }, sizing.keepsOne);
   return withOverflow(sizes, { ...plan, fleet });
 }
 
@@ -60,10 +60,6 @@ function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number)
   return count === 0 ? object : { ...object, status: { ...object.status, readyReplicas } };
 }
 
-/** Old servers in use are kept, and count towards the fleet. */
-const replicasLeft = ({ spec }: Fleet, old: readonly GameServerSet[]): number =>
-  Math.max(0, (spec.replicas ?? 0) - sum(old.map(replicaCounts), ({ busy }) => busy));
-
 /** Stops the old sets' idle servers, and replaces each once it no longer keeps its place. */
 export function recreate({ fleet, current, old }: Omit<ShrinkSnapshot, "fix">, awaited: number): Sizes {
   const vacant = (fleet.spec.replicas ?? 0) - awaited;
@@ -75,18 +71,20 @@ export function recreate({ fleet, current, old }: Omit<ShrinkSnapshot, "fix">, a
 
 /**
  * One step of a rolling update. The total never exceeds replicas plus surge. While old sets still request servers, each
- * step adds at most one surge.
+ * step adds at most one surge, unless the fleet `surges`.
  */
 export function roll(snapshot: ShrinkSnapshot, keepsOne: boolean): Sizes {
-  const { fleet, current, old } = snapshot;
+  const { fleet, current, old, surges } = snapshot;
   const left = Math.max(keepsOne ? 1 : 0, replicasLeft(fleet, old));
+  const most = Math.max(left, replicasLeft(fleet, old, surges));
   const { spec, replicas } = replicaCounts(current);
-  if (old.length > 0 && [...old, current].some(isBehind)) return { current: Math.min(left, spec), old: new Map() };
+  if (old.length > 0 && [...old, current].some(isBehind)) return { current: Math.min(most, spec), old: new Map() };
 
   const surge = maxSurge(fleet);
   const inOld = old.map(replicaCounts);
   const room = (fleet.spec.replicas ?? 0) + surge - sum(inOld, (each) => Math.max(each.spec, each.replicas));
   const isStepInFlight = spec > replicas;
-  const step = inOld.every((each) => each.spec === 0) ? left : isStepInFlight ? spec : spec + surge;
-  return { current: Math.min(left, Math.max(spec, Math.min(step, room))), old: decideShrink(snapshot) };
+  const stride = surges ? most : spec + surge;
+  const step = inOld.every((each) => each.spec === 0) ? most : isStepInFlight ? spec : stride;
+  return { current: Math.max(Math.min(left, spec), Math.min(most, step, room)), old: decideShrink(snapshot) };
 }

@@ -30,6 +30,8 @@ export interface ShrinkSnapshot {
   readonly old: readonly GameServerSet[];
   /** The RollingUpdateFix feature gate: an old set is scaled to zero as soon as all its servers are in use. */
   readonly fix: boolean;
+  /** See `replicasLeft`. */
+  readonly surges?: boolean;
   /** Servers of a working current set that were allocated too recently for their replacements to be Ready. */
   readonly replacing?: number;
   /** New servers may find no node, so none may be unavailable and the update uses only its surge. */
@@ -41,6 +43,15 @@ export interface ShrinkSnapshot {
 /** How many servers a rolling update may add above `spec.replicas`. */
 export const maxSurge = ({ spec }: Fleet): number =>
   scaledValue(spec.strategy?.rollingUpdate?.maxSurge ?? DEFAULT_STEP, spec.replicas ?? 0, true);
+
+/**
+ * The size that the current set should reach. Old servers in use are kept, and count towards the fleet. If the fleet `surges`,
+ * as with the feature gate RollingUpdateSurge, they use up its surge first.
+ */
+export function replicasLeft(fleet: Fleet, old: readonly GameServerSet[], surges: boolean = false): number {
+  const inUse = sum(old.map(replicaCounts), ({ busy }) => busy);
+  return Math.max(0, (fleet.spec.replicas ?? 0) - Math.max(0, inUse - (surges ? maxSurge(fleet) : 0)));
+}
 
 /** Resolves `maxUnavailable` against `total`: at least 1, and at most the fleet's `spec.replicas`. */
 export function maxUnavailable({ spec }: Fleet, total: number): number {

@@ -26,6 +26,7 @@ interface Row {
   readonly type?: "Recreate" | "RollingUpdate";
   /** The RollingUpdateFix feature gate. On by default. */
   readonly fix?: boolean;
+  readonly surges?: boolean;
   readonly want: { readonly current: number; readonly old: readonly number[] };
 }
 
@@ -38,6 +39,7 @@ function decide({
   old,
   type = "RollingUpdate",
   fix = true,
+  surges = false,
 }: Row) {
   const sets = old.map((numbers, position) => set(`old-${position}`, numbers));
   const fleet = buildFleet(replicas, {
@@ -49,7 +51,7 @@ function decide({
     },
     status: { readyReplicas: ready },
   });
-  const snapshot = { fleet, current: current && set("current", current), old: sets, fix };
+  const snapshot = { fleet, current: current && set("current", current), old: sets, fix, surges };
   const sizes = type === "Recreate" ? recreate(snapshot, 0) : roll(snapshot, false);
   return { current: sizes.current, old: sets.map((each) => sizes.old.get(each) ?? each.spec.replicas) };
 }
@@ -306,5 +308,35 @@ describe("outside a rolling update", () => {
   test("without old sets, the current set gets all replicas, which default to zero", () => {
     expect(roll({ fleet: buildFleet(7), current: undefined, old: [], fix: true }, false).current).toBe(7);
     expect(roll({ fleet: buildFleet(undefined), current: undefined, old: [], fix: true }, false).current).toBe(0);
+  });
+});
+
+describe("with RollingUpdateSurge, the new set", () => {
+  const playing = (matches: number, ready = 0, spec = ready && matches + ready): Numbers => ({
+    spec,
+    replicas: matches + ready,
+    readyReplicas: ready,
+    allocatedReplicas: matches,
+  });
+  const stale = { type: "Available", status: "True", reason: "", message: "", lastTransitionTime: "" } as const;
+  test.each<[name: string, replicas: number, current: Numbers, old: Numbers, without: number, surged: number]>([
+    ["starts a whole surge beside old matches", 40, { spec: 0 }, playing(37, 3), 3, 10],
+    ["takes the place of old idle servers as they go", 40, { spec: 10 }, playing(37), 3, 13],
+    ["never exceeds the replicas", 40, { spec: 36 }, playing(4), 36, 40],
+    ["grows by more than one surge if there is room", 40, { spec: 5 }, playing(0, 10), 15, 40],
+    ["waits for the servers that it has asked for", 40, { spec: 10, replicas: 4 }, playing(20, 5), 10, 10],
+    ["shrinks with the fleet", 20, { spec: 30 }, playing(15), 5, 10],
+    ["is empty if old matches fill the surge too", 8, { spec: 5 }, playing(10), 0, 0],
+    [
+      "keeps its surge while its status is stale",
+      40,
+      { spec: 13, conditions: [{ ...stale, observedGeneration: 0 }] },
+      playing(37),
+      3,
+      13,
+    ],
+  ])("%s", (name, replicas, current, old, without, surged) => {
+    const row = { name, replicas, current, old: [old], want: { current: 0, old: [] } };
+    expect([decide(row).current, decide({ ...row, surges: true }).current]).toEqual([without, surged]);
   });
 });
