@@ -75,8 +75,11 @@ func (s *SDK) Close() { s.cancel() }
 // Alpha returns the player tracking API.
 func (s *SDK) Alpha() *Alpha { return &Alpha{s.transport} }
 
-// Beta returns the API for counters and lists.
-func (s *SDK) Beta() *Beta { return &Beta{s.transport} }
+// Beta is where Agones 1.62 and earlier have the methods for counters and lists.
+type Beta = SDK
+
+// Beta returns the SDK itself.
+func (s *SDK) Beta() *Beta { return s }
 
 // Ready makes the game server available for allocation.
 func (s *SDK) Ready() error {

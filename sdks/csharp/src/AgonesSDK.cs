@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
 using Agones.Dev.Sdk;
@@ -90,6 +91,32 @@ namespace Agones
         public IAgonesAlphaSDK Alpha() => new Alpha(client);
 
         public IAgonesBetaSDK Beta() => new Beta(client);
+
+        public Task<long> GetCounterCountAsync(string key) => Beta().GetCounterCountAsync(key);
+
+        public Task<long> GetCounterCapacityAsync(string key) => Beta().GetCounterCapacityAsync(key);
+
+        public Task IncrementCounterAsync(string key, long amount) => Beta().IncrementCounterAsync(key, amount);
+
+        public Task DecrementCounterAsync(string key, long amount) => Beta().DecrementCounterAsync(key, amount);
+
+        public Task SetCounterCountAsync(string key, long amount) => Beta().SetCounterCountAsync(key, amount);
+
+        public Task SetCounterCapacityAsync(string key, long amount) => Beta().SetCounterCapacityAsync(key, amount);
+
+        public Task<IList<string>> GetListValuesAsync(string key) => Beta().GetListValuesAsync(key);
+
+        public Task<int> GetListLengthAsync(string key) => Beta().GetListLengthAsync(key);
+
+        public Task<long> GetListCapacityAsync(string key) => Beta().GetListCapacityAsync(key);
+
+        public Task<bool> ListContainsAsync(string key, string value) => Beta().ListContainsAsync(key, value);
+
+        public Task SetListCapacityAsync(string key, long amount) => Beta().SetListCapacityAsync(key, amount);
+
+        public Task AppendListValueAsync(string key, string value) => Beta().AppendListValueAsync(key, value);
+
+        public Task DeleteListValueAsync(string key, string value) => Beta().DeleteListValueAsync(key, value);
 
         /// <summary>Cancels all calls and watches, and waits up to 1 s for them. The GameServer does not change.</summary>
         public void Dispose() => client.Dispose();

@@ -55,6 +55,7 @@ namespace Agones
             ? Task.FromException(new ArgumentOutOfRangeException(nameof(amount), amount, "Must not be negative."))
             : client.SendAsync("PATCH", CounterPath(key), ("countDiff", sign * amount));
 
+        // Older SDK servers have only the beta routes.
         private static string CounterPath(string key) => $"/v1beta1/counters/{Uri.EscapeDataString(key)}";
 
         private static string ListPath(string key) => $"/v1beta1/lists/{Uri.EscapeDataString(key)}";

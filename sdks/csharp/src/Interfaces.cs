@@ -7,10 +7,10 @@ using Agones.Dev.Sdk;
 namespace Agones
 {
     /// <summary>
-    /// The game server lifecycle. In all three interfaces, methods that return a <see cref="Status"/> report failure
-    /// in it, and the others throw <see cref="RpcException"/>.
+    /// The game server lifecycle, counters and lists. In all three interfaces, methods that return a
+    /// <see cref="Status"/> report failure in it, and the others throw <see cref="RpcException"/>.
     /// </summary>
-    public interface IAgonesSDK : IDisposable
+    public interface IAgonesSDK : IAgonesBetaSDK
     {
         /// <summary>Marks the GameServer as available for allocation.</summary>
         Task<Status> ReadyAsync();

@@ -2,6 +2,7 @@
 
 pub mod alpha;
 pub mod beta;
+mod counts;
 pub mod errors;
 mod json;
 mod model;

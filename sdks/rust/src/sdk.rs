@@ -34,9 +34,8 @@ pub struct Options {
 /// A game server's client for its SDK server. It is cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Sdk {
-    transport: Arc<Transport>,
+    pub(crate) transport: Arc<Transport>,
     alpha: Alpha,
-    beta: Beta,
 }
 
 impl Sdk {
@@ -80,7 +79,6 @@ impl Sdk {
             .await?;
         Ok(Self {
             alpha: Alpha(transport.clone()),
-            beta: Beta(transport.clone()),
             transport,
         })
     }
@@ -90,9 +88,9 @@ impl Sdk {
         &self.alpha
     }
 
-    /// Counters and lists.
+    /// The SDK itself, which has the methods for counters and lists.
     pub fn beta(&self) -> &Beta {
-        &self.beta
+        self
     }
 
     /// Makes the game server available for allocation.

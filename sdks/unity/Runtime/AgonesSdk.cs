@@ -8,7 +8,7 @@ using UnityEngine;
 namespace Agones
 {
     /// <summary>
-    /// The game server lifecycle. Call it from the main thread, where all callbacks also run.
+    /// The game server lifecycle, counters and lists. Call it from the main thread, where all callbacks also run.
     /// A failed call raises <see cref="Failed"/> and returns false, zero, null or an empty list.
     /// Once it has started, its health pings, watches and calls work until the game quits, even if it is destroyed.
     /// </summary>
@@ -93,6 +93,41 @@ namespace Agones
             }
             return subscription;
         }
+
+        public Task<long> GetCounterCount(string key) => OrDefault(Core.GetCounterCountAsync(key));
+
+        public Task<long> GetCounterCapacity(string key) => OrDefault(Core.GetCounterCapacityAsync(key));
+
+        public Task<bool> IncrementCounter(string key, long amount) =>
+            Succeeds(Core.IncrementCounterAsync(key, amount));
+
+        public Task<bool> DecrementCounter(string key, long amount) =>
+            Succeeds(Core.DecrementCounterAsync(key, amount));
+
+        public Task<bool> SetCounterCount(string key, long amount) =>
+            Succeeds(Core.SetCounterCountAsync(key, amount));
+
+        public Task<bool> SetCounterCapacity(string key, long amount) =>
+            Succeeds(Core.SetCounterCapacityAsync(key, amount));
+
+        public async Task<List<string>> GetListValues(string key) =>
+            await OrDefault(Core.GetListValuesAsync(key)) is { } values ? new List<string>(values) : new();
+
+        public Task<int> GetListLength(string key) => OrDefault(Core.GetListLengthAsync(key));
+
+        public Task<long> GetListCapacity(string key) => OrDefault(Core.GetListCapacityAsync(key));
+
+        public Task<bool> ListContains(string key, string value) =>
+            OrDefault(Core.ListContainsAsync(key, value));
+
+        public Task<bool> SetListCapacity(string key, long amount) =>
+            Succeeds(Core.SetListCapacityAsync(key, amount));
+
+        public Task<bool> AppendListValue(string key, string value) =>
+            Succeeds(Core.AppendListValueAsync(key, value));
+
+        public Task<bool> DeleteListValue(string key, string value) =>
+            Succeeds(Core.DeleteListValueAsync(key, value));
 
         // A subclass can hide Start or Update, so both start the pings.
         private void Start() => StartRunning();

@@ -63,31 +63,31 @@ func run(name, a, b string) (value any, err error) {
 		watches[a]()
 		return nil, nil
 	case "count":
-		return s.Beta().GetCounterCount(a)
+		return s.GetCounterCount(a)
 	case "capacity":
-		return s.Beta().GetCounterCapacity(a)
+		return s.GetCounterCapacity(a)
 	case "increment":
-		return nil, s.Beta().IncrementCounter(a, integer(b))
+		return nil, s.IncrementCounter(a, integer(b))
 	case "decrement":
-		return nil, s.Beta().DecrementCounter(a, integer(b))
+		return nil, s.DecrementCounter(a, integer(b))
 	case "set-count":
-		return nil, s.Beta().SetCounterCount(a, integer(b))
+		return nil, s.SetCounterCount(a, integer(b))
 	case "set-capacity":
-		return nil, s.Beta().SetCounterCapacity(a, integer(b))
+		return nil, s.SetCounterCapacity(a, integer(b))
 	case "values":
-		return s.Beta().GetListValues(a)
+		return s.GetListValues(a)
 	case "length":
-		return s.Beta().GetListLength(a)
+		return s.GetListLength(a)
 	case "contains":
-		return s.Beta().ListContains(a, b)
+		return s.ListContains(a, b)
 	case "append":
-		return nil, s.Beta().AppendListValue(a, b)
+		return nil, s.AppendListValue(a, b)
 	case "delete":
-		return nil, s.Beta().DeleteListValue(a, b)
+		return nil, s.DeleteListValue(a, b)
 	case "list-capacity":
-		return s.Beta().GetListCapacity(a)
+		return s.GetListCapacity(a)
 	case "set-list-capacity":
-		return nil, s.Beta().SetListCapacity(a, integer(b))
+		return nil, s.SetListCapacity(a, integer(b))
 	case "player-connect":
 		return s.Alpha().PlayerConnect(a)
 	case "player-disconnect":

@@ -10,7 +10,7 @@ if (args.Length > 0 && args[0] == "example") return PlayerLoop.Run(null, new Ago
 if (args.Length > 0 && args[0] == "game") return Games.CheckThreadPool(PlayerLoop.Run(() => Games.Play(args[1])));
 
 var alpha = new AgonesAlphaSdk { healthEnabled = false };
-var beta = new AgonesBetaSdk { healthEnabled = false };
+AgonesSdk beta = new AgonesBetaSdk { healthEnabled = false };
 // Watches and pings have their own component, so that their failures are not attributed to a command.
 var background = new AgonesSdk { healthEnabled = false };
 var watches = new Dictionary<string, IDisposable>();

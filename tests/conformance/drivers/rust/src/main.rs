@@ -44,7 +44,7 @@ impl Driver {
     }
 
     async fn run(&mut self, command: &[String]) -> Result<Value> {
-        let (sdk, alpha, beta) = (&self.sdk, self.sdk.alpha(), self.sdk.beta());
+        let (sdk, alpha) = (&self.sdk, self.sdk.alpha());
         let int = |text: &str| text.parse::<i64>().unwrap();
         let words: Vec<&str> = command.iter().map(String::as_str).collect();
         Ok(match words[..] {
@@ -58,19 +58,19 @@ impl Driver {
             ["health"] => json!(self.health.send(()).await.unwrap()),
             ["watch", id] => json!(self.watch(id.into()).await?),
             ["unwatch", id] => json!(self.watches[id].abort()),
-            ["count", key] => json!(beta.get_counter_count(key).await?),
-            ["capacity", key] => json!(beta.get_counter_capacity(key).await?),
-            ["increment", key, n] => json!(beta.increment_counter(key, int(n)).await?),
-            ["decrement", key, n] => json!(beta.decrement_counter(key, int(n)).await?),
-            ["set-count", key, n] => json!(beta.set_counter_count(key, int(n)).await?),
-            ["set-capacity", key, n] => json!(beta.set_counter_capacity(key, int(n)).await?),
-            ["values", key] => json!(beta.get_list_values(key).await?),
-            ["length", key] => json!(beta.get_list_length(key).await?),
-            ["contains", key, value] => json!(beta.list_contains(key, value).await?),
-            ["append", key, value] => json!(beta.append_list_value(key, value).await?),
-            ["delete", key, value] => json!(beta.delete_list_value(key, value).await?),
-            ["list-capacity", key] => json!(beta.get_list_capacity(key).await?),
-            ["set-list-capacity", key, n] => json!(beta.set_list_capacity(key, int(n)).await?),
+            ["count", key] => json!(sdk.get_counter_count(key).await?),
+            ["capacity", key] => json!(sdk.get_counter_capacity(key).await?),
+            ["increment", key, n] => json!(sdk.increment_counter(key, int(n)).await?),
+            ["decrement", key, n] => json!(sdk.decrement_counter(key, int(n)).await?),
+            ["set-count", key, n] => json!(sdk.set_counter_count(key, int(n)).await?),
+            ["set-capacity", key, n] => json!(sdk.set_counter_capacity(key, int(n)).await?),
+            ["values", key] => json!(sdk.get_list_values(key).await?),
+            ["length", key] => json!(sdk.get_list_length(key).await?),
+            ["contains", key, value] => json!(sdk.list_contains(key, value).await?),
+            ["append", key, value] => json!(sdk.append_list_value(key, value).await?),
+            ["delete", key, value] => json!(sdk.delete_list_value(key, value).await?),
+            ["list-capacity", key] => json!(sdk.get_list_capacity(key).await?),
+            ["set-list-capacity", key, n] => json!(sdk.set_list_capacity(key, int(n)).await?),
             ["player-connect", id] => json!(alpha.player_connect(id).await?),
             ["player-disconnect", id] => json!(alpha.player_disconnect(id).await?),
             ["player-connected", id] => json!(alpha.is_player_connected(id).await?),
