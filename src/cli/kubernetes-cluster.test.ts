@@ -3,14 +3,16 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
-import { openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
+import { listenTls, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { createClient } from "#kube/api-client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { fleetManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 
 /** An API server on a TCP port, and a kubeconfig whose current context gets its token from a plugin. */
 async function openCluster() {
-  const { url, folder, socketPath } = await openHttpListener();
+  const listener = await openHttpListener();
+  const { folder, socketPath } = listener;
+  const cluster = await listenTls(listener);
   const file = (name: string, content: object): string => {
     writeFileSync(join(folder, name), JSON.stringify(content));
     return join(folder, name);
@@ -25,7 +27,7 @@ async function openCluster() {
   };
   const kubeconfig = file("kubeconfig", {
     "current-context": "cloud",
-    clusters: [{ name: "test", cluster: { server: url } }],
+    clusters: [{ name: "test", cluster }],
     users: Object.entries(users).map(([name, user]) => ({ name, user })),
     contexts: Object.keys(users).map((name) => ({
       name,
@@ -39,7 +41,8 @@ async function openCluster() {
     await transport.close();
   };
   return {
-    url,
+    url: cluster.server,
+    cluster,
     file,
     kubeconfig,
     install,
@@ -66,7 +69,7 @@ test("token copy reaches another context of the same kubeconfig, or another kube
   for (const { install } of [eu, us]) await install();
   const regions = Object.entries({ eu, us });
   const both = eu.file("both", {
-    clusters: regions.map(([name, { url }]) => ({ name, cluster: { server: url } })),
+    clusters: regions.map(([name, { cluster }]) => ({ name, cluster })),
     users: [{ name: "admin", user: { token: TOKEN } }],
     contexts: regions.map(([name]) => ({ name, context: { cluster: name, user: "admin" } })),
   });

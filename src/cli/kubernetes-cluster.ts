@@ -49,7 +49,7 @@ export async function loadKubernetesCluster(
     throw cause instanceof AccessError ? new StadionError("Usage", cause.message, { cause }) : cause;
   });
   const proxy = proxyFor(access.server, process.env);
-  const newAgent = proxy && (await proxyAgents(proxy));
+  const newAgent = proxy && (await proxyAgents(proxy, access.authority));
   const flags = Object.entries({ kubeconfig, context }).flatMap(([flag, value]) =>
     value ? [`--${flag}`, shellWord(value)] : [],
   );

@@ -41,7 +41,11 @@ test("refuses an unknown kind of proxy, without showing its password", () => {
 
 describe("a request through a proxy", async () => {
   const authority = await createAuthority({ commonName: "ours", clock: systemClock });
-  const issued = await authority.issue({ commonName: "api", names: ["api.test"], addresses: ["127.0.0.9"] });
+  const issued = await authority.issue({
+    commonName: "api",
+    names: ["api.test"],
+    addresses: ["127.0.0.9", "127.0.0.1"],
+  });
 
   async function listen(server: Server): Promise<number> {
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -50,7 +54,7 @@ describe("a request through a proxy", async () => {
   }
 
   /** Every tunnel leads to one API server. */
-  async function setUp(scheme: "http" | "socks5", host: string, reply = "200 OK") {
+  async function setUp(scheme: "http" | "https" | "socks5", host: string, reply = "200 OK") {
     const server = createHttpsServer({ key: issued.key, cert: issued.certificate }, (_, to) => to.end("1"));
     new WebSocketServer({ server }).on("connection", (socket) => socket.send(Buffer.from('\x03{"status":"Success"}')));
     const api = await listen(server);
@@ -63,10 +67,11 @@ describe("a request through a proxy", async () => {
       socket.pipe(upstream).pipe(socket);
     };
     const proxy =
-      scheme === "http"
-        ? createHttpServer().on("connect", ({ url }, socket) =>
-            tunnel(socket as Socket, url ?? "", `HTTP/1.1 ${reply}\r\n\r\n`),
-          )
+      scheme !== "socks5"
+        ? (scheme === "http"
+            ? createHttpServer()
+            : createHttpsServer({ key: issued.key, cert: issued.certificate })
+          ).on("connect", ({ url }, socket) => tunnel(socket as Socket, url ?? "", `HTTP/1.1 ${reply}\r\n\r\n`))
         : createServer(async (socket) => {
             await once(socket, "data");
             socket.write(Buffer.from("0500", "hex"));
@@ -74,7 +79,7 @@ describe("a request through a proxy", async () => {
             const target = `${request.subarray(5, -2)}:${request.readUInt16BE(request.length - 2)}`;
             tunnel(socket, target, Buffer.from("05000001000000000000", "hex"));
           });
-    const newAgent = await proxyAgents(new URL(`${scheme}://127.0.0.1:${await listen(proxy)}`));
+    const newAgent = await proxyAgents(new URL(`${scheme}://127.0.0.1:${await listen(proxy)}`), authority.certificate);
     const access = { server: `https://${host}`, namespace: "default", authority: authority.certificate };
     const transport = httpsTransport(access, { newAgent });
     onTestFinished(() => transport.close());
@@ -90,6 +95,7 @@ describe("a request through a proxy", async () => {
   test.each([
     ["http", "api.test"],
     ["http", "127.0.0.9"],
+    ["https", "api.test"],
     ["socks5", "api.test"],
   ] as const)("with %s reaches %s, and reuses its tunnel", async (scheme, host) => {
     const { tunnels, get, exec } = await setUp(scheme, host);

@@ -40,20 +40,25 @@ function isInRange(address: string, range: string): boolean {
   return list.check(address, family(address));
 }
 
-/** Agents that open their connections through the proxy. */
-export async function proxyAgents(proxy: URL): Promise<NewAgent> {
+/** Agents that open their connections through the proxy. As in kubectl, the cluster's CA may have signed its certificate. */
+export async function proxyAgents(proxy: URL, authority: string | undefined): Promise<NewAgent> {
   if (proxy.protocol.startsWith("socks")) {
     const { SocksProxyAgent } = await import("socks-proxy-agent");
     // The proxy resolves the server's name, which may be private.
     return (options) => new SocksProxyAgent(proxy.href.replace(/^socks5:/, "socks5h:"), options);
   }
   const { HttpsProxyAgent } = await import("https-proxy-agent");
+  const { getCACertificates } = await import("node:tls");
+  const trust = proxy.protocol === "https:" && authority !== undefined && { ca: [...getCACertificates(), authority] };
   return (options) =>
     // The agent would pass on a refusal as the API server's own response.
-    new HttpsProxyAgent(proxy, { ...options, timeout: TUNNEL_TIMEOUT_MS }).on("proxyConnect", (reply, request) => {
-      if (reply.statusCode !== 200)
-        request.destroy(new Error(`the proxy refused the connection: ${reply.statusCode} ${reply.statusText}`));
-    });
+    new HttpsProxyAgent(proxy, { ...options, ...trust, timeout: TUNNEL_TIMEOUT_MS }).on(
+      "proxyConnect",
+      (reply, request) => {
+        if (reply.statusCode !== 200)
+          request.destroy(new Error(`the proxy refused the connection: ${reply.statusCode} ${reply.statusText}`));
+      },
+    );
 }
 
 /** Time allowed for the proxy to open a tunnel. */

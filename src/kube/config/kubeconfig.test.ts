@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { stringify } from "yaml";
-import { MAX_CONFIG_BYTES } from "#api/meta/input-limits.ts";
+import { MAX_CONFIG_BYTES, MAX_YAML_TOKENS } from "#api/meta/input-limits.ts";
 import { intermediateCa } from "#net/testing/intermediate-ca.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { AccessError } from "./cluster-access.ts";
@@ -133,6 +133,34 @@ describe("a kubeconfig that kubectl accepts", () => {
     for (const files of [file, written("") + delimiter + file])
       expect(await kubeconfigAccess(files, { clock })).toMatchObject({ server: "https://near.example:6443" });
   });
+});
+
+describe("as in kubectl", () => {
+  const plugin = { exec: { apiVersion: "client.authentication.k8s.io/v1", command: "login" } };
+  const exec = async () => ({ token: async () => "from the plugin" });
+  const tokenOf = async (file: unknown) => (await kubeconfigAccess(written(file), { clock, exec })).token?.();
+
+  test.each([{ token: "secret" }, { tokenFile: "config" }, plugin])("only an https server gets %j", async (user) => {
+    expect(await tokenOf(config({}, user))).toBeTruthy();
+    expect(await tokenOf(config({ server: "http://near.example" }, user))).toBeUndefined();
+  });
+
+  test("a plugin does not run beside a client certificate", async () => {
+    const { certificate, key } = (await intermediateCa()).client;
+    const pair = { "client-certificate-data": base64(certificate), "client-key-data": base64(key) };
+    expect(await tokenOf(config({}, { ...plugin, ...pair }))).toBeUndefined();
+  });
+
+  test("a merge key is merged, and the last of a repeated key counts", async () => {
+    const text = stringify(config({}, { placeholder: 1 })).replace("placeholder: 1", "<<: {token: merged}");
+    expect(await tokenOf(text)).toBe("merged");
+    expect(await tokenOf(`current-context: there\n${text}`)).toBe("merged");
+  });
+});
+
+test("refuses a kubeconfig with too many YAML tokens", { tags: "slow" }, async () => {
+  const file = written(`clusters:\n${"- a\n".repeat(MAX_YAML_TOKENS)}`);
+  await expect(kubeconfigAccess(file, { clock })).rejects.toThrow(`more than ${MAX_YAML_TOKENS} tokens`);
 });
 
 test("refuses a kubeconfig that is too large", async () => {

@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, delimiter, dirname, resolve } from "node:path";
-import { InputLimitError, MAX_CONFIG_BYTES } from "#api/meta/input-limits.ts";
+import { InputLimitError, MAX_CONFIG_BYTES, MAX_FILE_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -51,32 +51,37 @@ export async function kubeconfigAccess(
   ]);
   if (user && (certificate === undefined) !== (key === undefined))
     throw user.accessError("client-certificate and client-key must be set together");
-  if (user && certificate !== undefined && new URL(server).protocol === "https:")
-    await checkKeyPair(user, certificate, key);
-  const token = user?.optional("token");
-  if (user && /[^\t -~\x80-\xff]/.test(token ?? ""))
-    throw user.accessError("token must not contain a line break or another character that HTTP headers forbid");
-  const tokenPath = user?.optional("tokenFile");
   const serverName = cluster.optional("tls-server-name");
-  const plugin = user?.section("exec");
-  if (plugin && !exec) throw plugin.accessError("exec credential plugins are not supported by this program");
-  return {
+  const access = {
     server,
     context: contextName,
     namespace: context.optional("namespace") ?? "default",
     ...(authority !== undefined && { authority }),
     ...(serverName !== undefined && { serverName }),
     ...(cluster.isSet("insecure-skip-tls-verify") && { insecure: true }),
-    ...(certificate !== undefined && key !== undefined && { client: { certificate, key } }),
-    ...(user && tokenPath !== undefined
-      ? { token: renewedFile(user.path(tokenPath), clock) }
-      : token !== undefined && { token: async () => token }),
-    ...(plugin && !token && !tokenPath && (await exec?.(execPlugin(plugin, cluster, authority), clock))),
   };
+  // As in kubectl, no credential is sent in clear text.
+  if (!user || new URL(server).protocol === "http:") return access;
+  const client = certificate !== undefined && key !== undefined ? { certificate, key } : undefined;
+  if (client) await checkKeyPair(user, client.certificate, client.key);
+  const token = tokenOf(user, clock);
+  // As in kubectl, a plugin runs only if the user has no other credential.
+  const plugin = client || token ? undefined : user.section("exec");
+  if (!plugin) return { ...access, ...(client && { client }), ...(token && { token }) };
+  if (!exec) throw plugin.accessError("exec credential plugins are not supported by this program");
+  return { ...access, ...(await exec(execPlugin(plugin, cluster, authority), clock)) };
+}
+
+function tokenOf(user: Part, clock: Clock): ClusterAccess["token"] {
+  const [token, file] = [user.optional("token"), user.optional("tokenFile")];
+  if (/[^\t -~\x80-\xff]/.test(token ?? ""))
+    throw user.accessError("token must not contain a line break or another character that HTTP headers forbid");
+  if (file !== undefined) return renewedFile(user.path(file), clock);
+  return token === undefined ? undefined : async () => token;
 }
 
 /** An unusable pair would otherwise be reported as a failure to connect. */
-async function checkKeyPair(user: Part, cert: string, key: string | undefined): Promise<void> {
+async function checkKeyPair(user: Part, cert: string, key: string): Promise<void> {
   const { createSecureContext } = await import("node:tls");
   try {
     createSecureContext({ cert, key });
@@ -139,7 +144,7 @@ async function load(file: string): Promise<Part> {
   throw new AccessError(`the kubeconfig ${file} does not contain an object`);
 }
 
-/** Parses JSON or YAML. The YAML parser is loaded on demand, because programs in Pods do not need it. */
+/** Parses JSON, or YAML as kubectl does. The YAML parser is loaded on demand, because programs in Pods do not need it. */
 async function parsed(text: string): Promise<unknown> {
   if (/^\s*\{/.test(text)) {
     try {
@@ -148,8 +153,14 @@ async function parsed(text: string): Promise<unknown> {
       // It may be flow-style YAML, and the YAML parser gives better errors.
     }
   }
-  const { default: yaml } = await import("yaml");
-  return yaml.parse(text);
+  const { yamlDocuments } = await import("#runtime/yaml/documents.ts");
+  const [first] = yamlDocuments(text, {
+    version: "1.1",
+    maxValues: MAX_FILE_VALUES,
+    allowRepeatedKeys: true,
+    isSecret: true,
+  });
+  return first;
 }
 
 const isEmpty = (value: JsonValue): boolean =>

@@ -1,13 +1,11 @@
-/** Runs the real kubectl against a test server. It uses TLS because kubectl sends tokens only over TLS. */
+/** Runs the real kubectl against a test server. */
 import { type ExecFileException, execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { stringifyJson } from "#api/meta/json.ts";
-import { selfSignedCertificate } from "#net/tls/self-signed.ts";
-import { systemClock } from "#runtime/clock.ts";
-import { type HttpListener, openHttpListener, TOKEN } from "./http-listener.ts";
+import { type HttpListener, listenTls, openHttpListener, TOKEN } from "./http-listener.ts";
 import type { TestOptions } from "./test-server.ts";
 
 const KUBECTL = "/usr/bin/kubectl";
@@ -33,15 +31,11 @@ export interface KubectlCluster {
 export async function openCluster(options: TestOptions = {}): Promise<KubectlCluster> {
   const listener = await openHttpListener(options);
   const kubeconfig = join(listener.folder, "kubeconfig");
-  const addresses = ["127.0.0.1"];
-  const tls = await selfSignedCertificate({ commonName: "stadion", names: [], addresses, clock: systemClock });
-  const port = await listener.http.listenTcp({ host: "127.0.0.1", port: 0, tls });
-  const authority = Buffer.from(tls.certificate).toString("base64");
   const named = (name: string, value: object) => [{ name: "stadion", [name]: value }];
   const config = {
     apiVersion: "v1",
     kind: "Config",
-    clusters: named("cluster", { server: `https://127.0.0.1:${port}`, "certificate-authority-data": authority }),
+    clusters: named("cluster", await listenTls(listener)),
     users: named("user", { token: TOKEN }),
     contexts: named("context", { cluster: "stadion", user: "stadion" }),
     "current-context": "stadion",
