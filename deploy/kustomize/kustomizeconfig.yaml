@@ -48,5 +48,12 @@ nameReference:
       - { kind: FleetAutoscaler, path: spec/fleetName }
   - kind: Service
     fieldSpecs:
-      - { kind: FleetAutoscaler, path: spec/policy/webhook/service/name }
-      - { kind: FleetAutoscaler, path: spec/policy/chain/webhook/service/name }
+      # These paths end at the reference, so that its namespace follows too.
+      - { kind: FleetAutoscaler, path: spec/policy/webhook/service }
+      - { kind: FleetAutoscaler, path: spec/policy/wasm/from/url/service }
+      - { kind: FleetAutoscaler, path: spec/policy/schedule/policy/webhook/service }
+      - { kind: FleetAutoscaler, path: spec/policy/schedule/policy/wasm/from/url/service }
+      - { kind: FleetAutoscaler, path: spec/policy/chain/webhook/service }
+      - { kind: FleetAutoscaler, path: spec/policy/chain/wasm/from/url/service }
+      - { kind: FleetAutoscaler, path: spec/policy/chain/schedule/policy/webhook/service }
+      - { kind: FleetAutoscaler, path: spec/policy/chain/schedule/policy/wasm/from/url/service }
