@@ -26,6 +26,7 @@ const IGNORED_VALUES = [
   "agones.allocator.serviceMetrics.http.enabled",
   "agones.allocator.processor.allocationBatchWaitTime",
   "agones.allocator.processor.pullInterval",
+  "agones.ping.udp.workers",
 ];
 
 const AGONES_IMAGES = ["controller", "extensions", "allocator", "processor", "ping", "sdk"];

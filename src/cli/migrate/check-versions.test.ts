@@ -33,12 +33,17 @@ test.each([
 
 test.each([
   ["the oldest supported version", "1.41.0", {}],
+  ["Agones 1.63 and its gates", "1.63.0", { gates: "RollingUpdateSurge=true&WasmAllocation=true" }],
   ["an edited role", "1.55.0", { verbs: ["update", "patch"] }],
   ["a fork with its own numbers", "1.2.0", {}],
   ["a private tag and the studio's own roles", "1.2.0", { chartVersion: "1.55.0", verbs: [] }],
   ["an unknown version", "latest", { chartVersion: "0.1.0", verbs: ["update"] }],
 ])("an installation with %s is ready", async (_, tag, options) => {
   expect(await versions(agones(tag, options))).toEqual(["ready"]);
+});
+
+test("a later Agones than Stadion knows gets a warning", async () => {
+  expect(await versions(agones("1.64.0"))).toEqual(["ready", "warning AgonesVersion Agones 1.64"]);
 });
 
 test.each([

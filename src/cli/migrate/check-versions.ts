@@ -7,6 +7,8 @@ import { containerOf, controllerVariable, type Snapshot, sidecarsMay } from "./s
 
 /** The first minor versions with each property. */
 const AGONES = { sidecarsPatch: 41, sidecarContainers: 56 } as const;
+/** The newest release whose calls, fields and settings Stadion has. */
+const NEWEST_AGONES = 63;
 const KUBERNETES = { sidecarContainers: 29, supported: 31 } as const;
 
 const GATE_OFF = "add SidecarContainers=false to agones.featureGates";
@@ -61,6 +63,14 @@ export function* checkVersions(snapshot: Snapshot): Generator<Finding> {
       `Agones 1.${old}`,
       "Its sidecars could no longer change their GameServer, although Ready(), Allocate() and Shutdown() would report success.",
       `Upgrade to Agones 1.${AGONES.sidecarsPatch} or later, and let its older game servers end.`,
+    );
+  const stated = agonesMinors(snapshot);
+  if (stated.length > 0 && stated.every((minor) => minor > NEWEST_AGONES))
+    yield warning(
+      "AgonesVersion",
+      `Agones 1.${stated[0]}`,
+      `Stadion knows Agones up to 1.${NEWEST_AGONES}. A game that uses a later SDK call would fail once its server is replaced.`,
+      "Try your games and matchmakers on a staging cluster first.",
     );
   yield* checkKubernetes(snapshot);
   yield* checkPodLayout(snapshot);
