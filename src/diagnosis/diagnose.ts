@@ -73,7 +73,7 @@ export async function diagnoseCheckingUndos(
   options: Pick<DiagnoseOptions, "now" | "requests">,
 ): Promise<Diagnosis> {
   const found = diagnose(objects, checks, { ...source, ...options });
-  const undos = found.allocations.causes.filter(({ command }) => command?.startsWith("rollout undo "));
+  const undos = found.allocations.causes.filter(({ suggestsUndo }) => suggestsUndo);
   const suggested = new Set(undos.flatMap(({ fleets }) => fleets));
   const refusedUndos = new Set<string>();
   for (const fleet of objects.fleets)
@@ -83,5 +83,5 @@ export async function diagnoseCheckingUndos(
 
 function withFixedPort(cause: Cause, fixedPorts: Checks["fixedPorts"]): Cause {
   const advice = cause.reason === "BrokenBuild" && fixedPorts?.get(cause.fleets[0] ?? "");
-  return advice ? { ...cause, title: FIXED_PORT, advice, command: undefined } : cause;
+  return advice ? { ...cause, title: FIXED_PORT, advice, command: undefined, suggestsUndo: undefined } : cause;
 }

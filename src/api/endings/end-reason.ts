@@ -19,7 +19,8 @@ export type Outcome =
   /** It may have finished or crashed. */
   | "Unknown";
 
-const reason = (outcome: Outcome, summary: string) => ({ outcome, summary });
+/** `group` says who is responsible for the server's end. A match's outcome can differ, and comes from `outcomeOf`. */
+const reason = (group: Outcome, summary: string) => ({ group, summary });
 
 export const END_REASONS = {
   Completed: reason("Completed", "The game shut down"),
@@ -91,7 +92,7 @@ export function isFailedMatch({ reason, inMatch, exitCode, matchEndCause }: Ende
 
 /** True for the reasons that leave a GameServerRecord. A failed stop and a failed match leave one too. */
 export const isFailure = (endReason: EndReason): boolean =>
-  END_REASONS[endReason].outcome !== "Completed" && END_REASONS[endReason].outcome !== "Cancelled";
+  END_REASONS[endReason].group !== "Completed" && END_REASONS[endReason].group !== "Cancelled";
 
 /** The reason that was stored by the write that ended the server. Unknown values are ignored. */
 export function storedEndReason({ metadata }: GameServer): EndReason | undefined {

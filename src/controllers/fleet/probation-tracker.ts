@@ -107,6 +107,6 @@ export class ProbationTracker {
 function whyFailed({ after, reason }: MatchEnd, pod: Pod | undefined): string | undefined {
   if (reason === "SdkStreamLost") return undefined;
   if (after.status?.state === "Unhealthy")
-    return END_REASONS[reason].outcome === "Disrupted" ? undefined : whyNotReady(after, pod);
+    return END_REASONS[reason].group === "Disrupted" ? undefined : whyNotReady(after, pod);
   return reason === "LaunchFailed" ? "a game that an allocation started ended before it had loaded" : undefined;
 }

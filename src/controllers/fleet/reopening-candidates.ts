@@ -43,6 +43,6 @@ export class ReopeningCandidates {
   /** Frees the place of a candidate that has ended. One that failed, or quit without a match, stays as a failure. */
   noteEnd(name: string | undefined, end: MatchEnd): void {
     const hasQuit = end.reason === "Completed" && !matchOutcome(end);
-    if (END_REASONS[end.reason].outcome !== "Failed" && !hasQuit) this.#names.delete(name);
+    if (END_REASONS[end.reason].group !== "Failed" && !hasQuit) this.#names.delete(name);
   }
 }

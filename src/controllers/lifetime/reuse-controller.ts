@@ -186,7 +186,7 @@ class ReuseReconciler {
     const { informers, clock } = this.#options;
     const around = surroundingsOf(informers, server);
     if (hasEnded(server)) {
-      const { outcome } = END_REASONS[classifyEnding(old, server, around)];
+      const outcome = END_REASONS[classifyEnding(old, server, around)].group;
       if (outcome === "Failed" && !this.#blame.isCallersFault(server) && waiting.run > 1) this.#fail(server, waiting);
     } else if (waiting.wait === "load") {
       if (isLaunching(server)) return;

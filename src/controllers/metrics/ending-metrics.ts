@@ -32,7 +32,7 @@ export function endingMetrics(registry: Registry, { endings, clock }: EndingMetr
   });
   endings?.onEnding(({ namespace, ending }) => {
     const { fleetName, reason, inMatch, stopFailure } = ending;
-    const { outcome } = END_REASONS[reason];
+    const outcome = END_REASONS[reason].group;
     const fleet = { fleet_name: fleetName ?? NO_FLEET, namespace };
     series.of(counter, { ...fleet, reason, outcome, in_match: String(inMatch) }).inc();
     if (isFailedMatch(ending)) series.of(lastFailure, fleet).set(clock.now() / 1000);

@@ -118,7 +118,7 @@ function failureOf(ending: Ending): Failure | undefined {
   const { nodeName: node, gameServerSetName: set, reason, inMatch } = ending;
   const begin = Date.parse((inMatch ? ending.matchStartedAt : ending.createdAt) ?? "");
   // A newer controller may know more reasons.
-  const hasFailed = END_REASONS[reason]?.outcome === "Failed" && (!inMatch || isFailedMatch(ending));
+  const hasFailed = END_REASONS[reason]?.group === "Failed" && (!inMatch || isFailedMatch(ending));
   return node && begin && hasFailed ? { node, set, begin, end: Date.parse(ending.endedAt), ending } : undefined;
 }
 

@@ -42,7 +42,9 @@ export interface Hosts {
 }
 
 /** Findings with the same `subject` and reason are one cause. */
-export type Finding = Pick<Cause, "reason" | "title" | "message" | "advice" | "command"> & { readonly subject: string };
+export type Finding = Pick<Cause, "reason" | "title" | "message" | "advice" | "command" | "suggestsUndo"> & {
+  readonly subject: string;
+};
 
 /** One finding for one fleet, or for none. */
 export interface Symptom {
@@ -151,6 +153,13 @@ function startsOnBadNode({ fleet, inUse, nodeVerdict }: FleetFacts): Finding | u
   return node?.ongoing && inUse < (fleet.spec.replicas ?? 0) ? badNodeFinding(node) : undefined;
 }
 
+export type Action = Pick<Finding, "command" | "suggestsUndo">;
+
+export const undoAction = (fleetArguments: string): Action => ({
+  command: `rollout undo ${fleetArguments}`,
+  suggestsUndo: true,
+});
+
 /** A broken build is no cause while a working one starts servers, or while matches fill the fleet. */
 function failedStarts(facts: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
   const { fleet, sets, inUse, nodeVerdict, isUndoRefused } = facts;
@@ -195,7 +204,7 @@ function failedStarts(facts: FleetFacts, { nodes, isLocal }: Hosts): Finding | u
     subject,
     message: `The servers of fleet ${name}${revision ? `, revision ${revision},` : ""} ${fails}: ${gist}.`,
     advice: brokenBuildAdvice(problem, isUndoable),
-    command: `${isUndoable ? "rollout undo" : "why"} ${argumentsOf(fleet)}`,
+    ...(isUndoable ? undoAction(argumentsOf(fleet)) : { command: `why ${argumentsOf(fleet)}` }),
   };
 }
 

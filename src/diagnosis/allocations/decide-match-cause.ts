@@ -9,7 +9,7 @@ import { counted, namespaceFlag } from "#api/meta/wording.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
 import { nodeToBlame } from "./decide-bad-nodes.ts";
-import { badNodeFinding, type Finding, type FleetFacts } from "./decide-fleet-cause.ts";
+import { type Action, badNodeFinding, type Finding, type FleetFacts, undoAction } from "./decide-fleet-cause.ts";
 
 export interface MatchCounts {
   readonly failed: number;
@@ -82,7 +82,7 @@ interface Sample extends MatchCounts {
 const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
 
 /** A newer controller may know more reasons. */
-const outcomeOf = ({ reason }: Ending) => memberOf(END_REASONS, reason)?.outcome;
+const groupOf = ({ reason }: Ending) => memberOf(END_REASONS, reason)?.group;
 
 /** A failed launch with a caller's values is the build's fault only if the fleet's controller has found so. */
 const suspectsCaller = (fleet: Fleet | undefined, { parameters }: Ending): boolean =>
@@ -92,7 +92,7 @@ export const parameterAdvice = (names: readonly string[]): string =>
   `The game did not load. Check that it accepts the caller's values of ${names.join(", ")}`;
 
 export const undoMayHelp = (fleet: Fleet, ending: Ending): boolean =>
-  outcomeOf(ending) === "Failed" &&
+  groupOf(ending) === "Failed" &&
   !suspectsCaller(fleet, ending) &&
   canUndo(fleet, ending.gameServerSetName, ending.inMatch);
 
@@ -149,7 +149,7 @@ function fleetSample(endings: Sample["endings"], activity: Activity, now: number
 function setSample(endings: Sample["endings"], activity: Activity, now: number): Sample | undefined {
   const [last] = endings;
   const counts = last.recentMatches?.set;
-  if (!counts || outcomeOf(commonest(endings)[0]) === "Disrupted") return undefined;
+  if (!counts || groupOf(commonest(endings)[0]) === "Disrupted") return undefined;
   const rollout = activity.facts?.fleet.status?.rollout ?? {};
   // A canary may get too few matches to judge it by the last minutes alone.
   const isFailingCanary =
@@ -185,11 +185,11 @@ function describe(
   const { namespace, fleet } = all;
   const main = commonest(endings);
   const [{ reason, revision, gameServerName }] = main;
-  const { outcome, summary } = END_REASONS[reason];
+  const { group, summary } = END_REASONS[reason];
   const verb = (main.length === endings.length && VERBS[reason]) || "failed";
   const build = revision ? `revision ${revision}` : "one revision";
   const part = total < all.total ? `on ${build} ` : "";
-  const isOneBuild = outcome === "Failed" && revision && endings.every((each) => each.revision === revision);
+  const isOneBuild = group === "Failed" && revision && endings.every((each) => each.revision === revision);
   const where = isOneBuild && !part ? `,${failed > 1 ? " all" : ""} on ${build}` : "";
   const line = failureLine(main.find(({ output }) => output)?.output ?? "");
   const why = `why ${fleet || gameServerName}${namespaceFlag(namespace)}`;
@@ -200,8 +200,8 @@ function describe(
     : `${failed} of ${total} ${total === 1 ? "match" : "matches"} ${part}${verb}`;
   const message = `In ${owner}, ${share}. ${summary}${line ? `: ${line.replace(/\.$/, "")}` : ""}.`;
   const predicate = `${part}${verb} in the last ${RECENT_MS / 60_000} minutes${where}`;
-  const found = (reason: Finding["reason"], advice: string, command = why) => ({
-    finding: { reason, subject, message, advice, command },
+  const found = (reason: Finding["reason"], advice: string, action: Action = { command: why }) => ({
+    finding: { reason, subject, message, advice, ...action },
     predicate,
   });
   if (reason === "ClaimTimeout")
@@ -209,7 +209,7 @@ function describe(
       "MatchesUnconfirmed",
       "Check that players can reach the servers, and that the matchmaker or the game confirms each match. To see them",
     );
-  if (outcome === "Disrupted") return found("MatchesDisrupted", "The game is not at fault. To see what ended them");
+  if (group === "Disrupted") return found("MatchesDisrupted", "The game is not at fault. To see what ended them");
   const [cause, check] =
     reason === "LoadTimeout" ? [reason, `${loadAdviceFor(facts?.fleet)}. `] : ["MatchesFail" as const, ""];
   const suspects = main.filter((each) => suspectsCaller(facts?.fleet, each));
@@ -223,7 +223,7 @@ function describe(
     ? found(
         cause,
         `${check}If the release of revision ${facts.fleet.status?.rollout?.revision} caused this, undo it`,
-        `rollout undo ${fleet}${namespaceFlag(namespace)}`,
+        undoAction(`${fleet}${namespaceFlag(namespace)}`),
       )
     : found(cause, `${check}To see how they ended`);
 }

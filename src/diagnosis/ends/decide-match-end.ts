@@ -10,6 +10,7 @@ export interface MatchEnd {
   /** Absent for a replaced match, and while the cause may still change. */
   readonly outcome?: string | undefined;
   readonly endCause?: string | undefined;
+  /** The reason of its server, if that is known to have ended in the match. It is more exact than the service's. */
   readonly endReason?: string | undefined;
   readonly endedBy?: string | undefined;
   readonly endedAt?: string | undefined;
@@ -47,7 +48,7 @@ export function decideMatchEnd({ answer = {}, ending, seen }: EndEvidence): Matc
   return {
     outcome: isAnswered ? answer.outcome : isOpen ? undefined : outcomeOf(endCause),
     endCause,
-    endReason: (isAnswered ? answer.endReason : own?.reason) ?? (answer.endReason || seen?.reason),
+    endReason: own?.reason ?? (answer.endReason || seen?.reason),
     endedBy: answer.endedBy || seen?.endedBy,
     endedAt: storedAt ?? own?.endedAt ?? timeText(seen?.time) ?? (answer.endedAt || undefined),
     endedAtExact: storedAt !== undefined,

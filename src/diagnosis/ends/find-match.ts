@@ -86,7 +86,6 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
     run: log?.run ?? ending?.run,
     startedAt: startedAt || undefined,
     ...(state === "Ended" && decideMatchEnd({ answer: current, ending, seen: log?.end })),
-    ...(ending?.inMatch && { endReason: ending.reason }),
     wrapperVerdict: log?.end?.wrapperVerdict ?? ending?.wrapperVerdict,
     ending: ending && { ...ending, output: ending.onlyMatch ? ending.output : undefined },
     otherFailures: failures

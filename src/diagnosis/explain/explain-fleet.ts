@@ -103,13 +103,18 @@ export async function explainFleet(
 function byImportance(endings: readonly Ending[]): Ending[] {
   const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
   const newest = endings.toSorted((a, b) => endOf(b) - endOf(a) || Number(b.inMatch) - Number(a.inMatch));
-  const lead = newest.find(({ inMatch, reason }) => inMatch || END_REASONS[reason]?.outcome === "Failed");
+  const lead = newest.find(({ inMatch, reason }) => inMatch || END_REASONS[reason]?.group === "Failed");
   return newest.sort((a, b) => Number(b === lead) - Number(a === lead) || Number(b.inMatch) - Number(a.inMatch));
 }
 
 const NORMAL_REASONS: ReadonlySet<string> = new Set(["ServersReady", "NoServersWanted", "UpToDate", "NotBlocked"]);
-/** The reasons of the conditions that only repeat a fleet's `state`, in other words. */
-const RESTATED: ReadonlySet<string> = new Set(["Stalled", "NewServersNotReady", "Aborted"]);
+/** For each finding, the reasons of the conditions that only repeat it in other words. */
+const REPEATS = {
+  state: ["Stalled", "NewServersNotReady", "Aborted"],
+  anyStartProblem: ["NoServersReady"],
+  currentStartProblem: ["Stalled", "NewServersNotReady", "RollingOut", "Scaling", "ReplacementNotReady"],
+  stall: ["NewServersNotReady", "NoServersReady"],
+};
 
 const lineOf = ({ reason, message }: Pick<Condition, "reason" | "message">): string => `${reason}: ${message}`;
 
@@ -123,15 +128,15 @@ async function explainState(
   const isStopped = ["Blocked", "Aborted"].includes(fleet.status?.rollout?.phase ?? "");
   const rollout = isStopped ? problems.find(({ reason }) => reason.startsWith("Rollout"))?.message : undefined;
   const state = isBeingDrained(fleet) ? "Deleting: a delete --drain has not finished" : rollout;
-  const startProblem = diagnoseFleet(fleet, objects.sets, { ...objects, now: systemClock.now() })?.problem;
-  const others = notable.filter(
-    ({ reason, message }) =>
-      !(state && RESTATED.has(reason)) && !(startProblem && message.includes(startProblem.detail)),
-  );
-  // A condition can quote another and add its own consequence.
-  const distinct = others.filter(
-    (each) => !others.some(({ message }) => message && message !== each.message && each.message.startsWith(message)),
-  );
+  const { set, problem: startProblem } =
+    diagnoseFleet(fleet, objects.sets, { ...objects, now: systemClock.now() }) ?? {};
+  const repeated = new Set([
+    ...(state ? REPEATS.state : []),
+    ...(startProblem ? REPEATS.anyStartProblem : []),
+    ...(set && set.metadata.name === fleet.status?.rollout?.gameServerSet ? REPEATS.currentStartProblem : []),
+    ...(!state && notable.some(({ reason }) => reason === "Stalled") ? REPEATS.stall : []),
+  ]);
+  const distinct = notable.filter(({ reason }) => !repeated.has(reason));
   const failing = problems.flatMap(({ reason, message }) =>
     startProblem && reason === "ServersDoNotStart" ? { reason: startProblem.reason, message } : [],
   );

@@ -43,6 +43,8 @@ export type Cause = {
   readonly advice: string;
   /** The arguments of the `stadion` command that does that, or shows more. */
   readonly command?: string;
+  /** True if the command undoes a release. */
+  readonly suggestsUndo?: boolean;
   /** The fleets that it affects, as `namespace/name`. */
   readonly fleets: readonly string[];
   /** The refused and waiting calls that it accounts for. */

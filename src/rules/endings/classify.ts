@@ -65,7 +65,7 @@ export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | u
 
 /** True if a working game is asked to stop. Other games have already failed, or have nothing to save. */
 export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer): boolean =>
-  (END_REASONS[reason].outcome !== "Failed" || reason === "MaxAllocatedSeconds") &&
+  (END_REASONS[reason].group !== "Failed" || reason === "MaxAllocatedSeconds") &&
   reason !== "TestPassed" &&
   reason !== "ExitCodeLost" &&
   reason !== "SdkStreamLost" &&

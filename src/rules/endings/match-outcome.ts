@@ -13,7 +13,7 @@ export const isEndReason = (text: string): text is EndReason => Object.hasOwn(EN
 export function outcomeOf(cause: string): MatchOutcome {
   // A working game reaches this limit too, if its players stay or never came.
   if (cause === "MaxAllocatedSeconds") return "Cancelled";
-  return isEndReason(cause) ? END_REASONS[cause].outcome : "Unknown";
+  return isEndReason(cause) ? END_REASONS[cause].group : "Unknown";
 }
 
 /**

@@ -331,7 +331,7 @@ export class EndingTracker implements Runnable {
       stopping.cancelTimeout = this.#reportAfter(waitMs, stopping.server);
     }
     // The Pod's final status can still revise other reasons.
-    const isSettled = stopping.exit && END_REASONS[stopping.ending.reason].outcome === "Failed";
+    const isSettled = stopping.exit && END_REASONS[stopping.ending.reason].group === "Failed";
     if (isSettled || pod.status?.phase === "Failed" || pod.status?.phase === "Succeeded") this.#report(uid, pod);
   }
 
