@@ -50,7 +50,15 @@ const timeToRun = (command: readonly string[], root = ROOT): Promise<number> =>
 /** Runs in a copy of the sources, which has no bundles or compiled code. */
 const timeToFirstRun = (): Promise<number> =>
   inFolder(async (root) => {
-    for (const part of ["src", "tools", "examples", "package.json", "package-lock.json", "tsconfig.json"])
+    for (const part of [
+      "src",
+      "clients/node/src",
+      "tools",
+      "examples",
+      "package.json",
+      "package-lock.json",
+      "tsconfig.json",
+    ])
       cpSync(join(ROOT, part), join(root, part), { recursive: true });
     symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
     try {

@@ -1,25 +1,19 @@
-/** The loop of `endedMatches`. It runs in the caller's process. */
-import { setTimeout as sleep } from "node:timers/promises";
+/** Runs the Node.js client's loop of `endedMatches` in the caller's process, on the connection to the host process. */
 import { StadionError } from "#operations/errors.ts";
-import type { EndedMatch, EndedMatchesOptions, Match, MatchOptions, OpenMatch, OpenMatches } from "./match-types.ts";
+import { EndWatch } from "../../clients/node/src/end-watch.ts";
+import { AllocatorError, InvalidRequestError, UnavailableError } from "../../clients/node/src/errors.ts";
+import type { Allocators } from "../../clients/node/src/match-check.ts";
+import { type Body, BY_REASON } from "../../clients/node/src/response.ts";
+import type { MatchName } from "../../clients/node/src/types.ts";
+import type { EndedMatch, EndedMatchesOptions, Match, OpenMatch, OpenMatches } from "./match-types.ts";
 
-const ROUND_MS = 500;
-const MAX_CHECKED = 500;
-/** For each round and group. A lookup can cost a request to the API server. */
-const MAX_LOOKUPS = 10;
+/** `open` has no time limit of its own here. */
+const OPEN_TIMEOUT_MS = 86_400_000;
 
 interface Host {
-  readonly isRunning: boolean;
+  /** Aborts when the cluster stops. */
+  readonly stopped: AbortSignal;
   call<T>(method: "callMatches", params: { call: string; options: object }): Promise<T>;
-}
-
-type Names = Required<Omit<OpenMatch, "metadata">>;
-type Report = (error: unknown, about: MatchOptions) => void;
-
-interface CheckResponse {
-  readonly ended: readonly Match[];
-  readonly missing: readonly string[];
-  readonly errors: readonly Record<"matchUid" | "reason" | "message", string>[];
 }
 
 /** An ended match that no allocator remembers. */
@@ -50,88 +44,58 @@ export async function* endedMatches(
     throw new StadionError("Usage", "endedMatches() needs a function that returns the open matches");
   const [name] = Object.keys(unknown);
   if (name) throw new StadionError("Usage", `options.${name} is not an option; the options are signal, onError`);
-  const report: Report = (error, about) => {
-    if (host.isRunning) onError?.(error instanceof Error ? error : new Error(String(error)), about);
-  };
-  while (host.isRunning) {
-    signal?.throwIfAborted();
-    const roundEnd = performance.now() + ROUND_MS;
-    const groups = await readGroups(open, report);
-    for (const ends of await Promise.all(groups.map((group) => endsOf(host, group, report))))
-      for (const end of ends) {
-        signal?.throwIfAborted();
-        yield end;
-      }
-    // The next round throws the signal's own reason.
-    await sleep(Math.max(0, roundEnd - performance.now()), undefined, { signal }).catch(() => {});
-  }
-}
-
-/** The open matches that can be checked, by namespace, region and source. */
-async function readGroups(open: OpenMatches, report: Report): Promise<Names[][]> {
-  let results: OpenMatch[] = [];
+  if (host.stopped.aborted) return;
+  const watch = new EndWatch(async () => Array.from(await open(), namesOf), "default", allocatorsOf(host), {
+    signal,
+    timeoutMs: OPEN_TIMEOUT_MS,
+    onError: (error, { name, ...about }) =>
+      onError?.(toLibraryError(error), { ...about, ...(name && { gameServerName: name }) }),
+  });
+  const stop = (): void => watch.stop();
+  host.stopped.addEventListener("abort", stop);
   try {
-    results = [...(await open())];
-  } catch (error) {
-    report(error, {});
+    for await (const { place, result, name: gameServerName, matchUid, body } of watch.run()) {
+      const names = { namespace: place.namespace, gameServerName, matchUid, matchId: result.matchId };
+      const end = { ...FORGOTTEN, ...(body as Partial<Match>) };
+      yield { ...end, ...names, region: place.region || end.region } as EndedMatch;
+    }
+  } finally {
+    host.stopped.removeEventListener("abort", stop);
   }
-  const groups = new Map<string, Names[]>();
-  for (const names of results.map(namesOf)) {
-    const key = `${names.namespace}/${names.region}/${names.source}`;
-    if (!names.gameServerName || !names.matchUid)
-      report(new StadionError("Usage", "the result has no server or matchUid: allocate with a matchId"), names);
-    else if (groups.has(key)) groups.get(key)?.push(names);
-    else groups.set(key, [names]);
-  }
-  return [...groups.values()];
 }
 
-function namesOf(result: OpenMatch | undefined): Names {
+const allocatorsOf = (host: Host): Allocators => ({
+  endpoints: [{ url: "", isDown: false }],
+  sameCluster: true,
+  ask(method, body) {
+    // The host refuses an empty name.
+    const options = Object.fromEntries(Object.entries(body).filter(([, value]) => value));
+    return host
+      .call<Body>("callMatches", { call: method === "check" ? "checkMatches" : "getMatch", options })
+      .catch(({ message, reason }: StadionError) => {
+        throw new (BY_REASON.get(reason) ?? UnavailableError)(message, { reason });
+      });
+  },
+});
+
+/** An error of `open` is the caller's own, and stays as it is. */
+function toLibraryError(error: Error): Error {
+  if (!(error instanceof AllocatorError)) return error;
+  const isMisuse = error instanceof InvalidRequestError && !error.reason;
+  return isMisuse
+    ? new StadionError("Usage", "the result has no valid server or matchUid: allocate with a matchId")
+    : new StadionError("Refused", error.message, { reason: error.reason });
+}
+
+function namesOf(result: OpenMatch | undefined): MatchName {
   const annotations = result?.metadata?.annotations;
   const text = (value: unknown): string => (typeof value === "string" ? value : "");
   return {
     namespace: text(result?.namespace) || "default",
     region: text(result?.region),
     source: text(result?.source),
-    gameServerName: text(result?.gameServerName),
+    name: text(result?.gameServerName),
     matchUid: text(result?.matchUid ?? annotations?.["stadion.dev/match-id"]),
     matchId: text(result?.matchId ?? annotations?.match),
   };
-}
-
-/** One end for each result whose match has ended. Rooms on a shared server have the same UID. */
-async function endsOf(host: Host, group: readonly Names[], report: Report): Promise<EndedMatch[]> {
-  const { namespace, region, source } = group[0] as Names;
-  const scope = { namespace, ...(region && { region }) };
-  const call = <T>(name: string, options: object): Promise<T> =>
-    host.call("callMatches", { call: name, options: { ...scope, ...options } });
-  const servers = new Map(group.map(({ matchUid, gameServerName }) => [matchUid, gameServerName]));
-  const [unchecked, missing, ends] = [[...servers], [] as string[], new Map<string, Match>()];
-  while (unchecked.length > 0) {
-    const matches = Object.fromEntries(unchecked.splice(0, MAX_CHECKED));
-    const response = await call<CheckResponse>("checkMatches", { matches, source }).catch((error) =>
-      report(error, scope),
-    );
-    if (!response) continue;
-    for (const end of response.ended) ends.set(end.matchUid, end);
-    missing.push(...response.missing);
-    for (const { matchUid, reason, message } of response.errors)
-      report(
-        new StadionError("Refused", message, { reason }),
-        group.find((each) => each.matchUid === matchUid) ?? scope,
-      );
-  }
-  // Only getMatch may conclude from absence. A random choice starves no match.
-  for (let count = 0; count < MAX_LOOKUPS && missing.length > 0; count++) {
-    const [matchUid = ""] = missing.splice(Math.floor(Math.random() * missing.length), 1);
-    const names = { gameServerName: servers.get(matchUid), matchUid };
-    const match = await call<Match>("getMatch", names).catch((error: StadionError) =>
-      error.reason === "MATCH_NOT_FOUND" ? FORGOTTEN : report(error, { ...scope, ...names }),
-    );
-    if (match?.outcome) ends.set(matchUid, match);
-  }
-  return group.flatMap(({ source: _, ...names }) => {
-    const end = ends.get(names.matchUid);
-    return end ? [{ ...end, ...names, region: names.region || end.region } as EndedMatch] : [];
-  });
 }

@@ -101,7 +101,7 @@ export type OpenMatches = () => Iterable<OpenMatch> | PromiseLike<Iterable<OpenM
 export interface EndedMatchesOptions {
   /** Makes the loop throw the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Called in each round for whatever could not be checked. Those matches stay open. */
+  /** Called about once a minute for whatever could not be checked. Those matches stay open. */
   readonly onError?: (error: Error, about: MatchOptions) => void;
 }
 

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { setMaxListeners } from "node:events";
 import { mkdtemp, realpath } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -104,9 +105,12 @@ class HostProcess {
   readonly #child: ChildProcess;
   readonly #exited: Promise<void>;
   readonly #pending = new Map<number, (response: Omit<HostResponse, "id">) => void>();
+  readonly #stopped = new AbortController();
   #nextId = 0;
 
   constructor(dataDir: string) {
+    // Each loop of `endedMatches` listens.
+    setMaxListeners(0, this.#stopped.signal);
     const program = import.meta.url.endsWith(".ts") ? "./host-process.ts" : "./host-process.mjs";
     // The caller's loaders and debugger flags are not meant for the cluster.
     const { NODE_OPTIONS: _, ...env } = process.env;
@@ -125,13 +129,14 @@ class HostProcess {
       this.#child.on("error", (error) => resolve(error.message));
       this.#child.once("exit", (code, signal) => resolve(signal ?? `exit code ${code}`));
     }).then((reason) => {
+      this.#stopped.abort();
       for (const settle of this.#pending.values())
         settle({ error: { code: "NotRunning", message: `the cluster has stopped (${reason})` } });
     });
   }
 
-  get isRunning(): boolean {
-    return this.#child.connected;
+  get stopped(): AbortSignal {
+    return this.#stopped.signal;
   }
 
   async call<T>(method: HostRequest["method"], params: HostRequest["params"]): Promise<T> {
@@ -154,6 +159,7 @@ class HostProcess {
   }
 
   stop(): Promise<void> {
+    this.#stopped.abort();
     this.#keepAlive("ref");
     if (this.#child.connected) this.#child.disconnect();
     return this.#exited;

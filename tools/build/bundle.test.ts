@@ -62,7 +62,15 @@ test("each program is one file, with its data files next to it", () => {
 function copyOfSources(name: string): string {
   const root = join(home, name);
   mkdirSync(root);
-  for (const part of ["src", "examples", "tools", "package.json", "package-lock.json", "tsconfig.json"])
+  for (const part of [
+    "src",
+    "clients/node/src",
+    "examples",
+    "tools",
+    "package.json",
+    "package-lock.json",
+    "tsconfig.json",
+  ])
     cpSync(join(ROOT, part), join(root, part), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
   return root;

@@ -86,7 +86,8 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
     build({ ...common, entryPoints: { wrap }, minifyWhitespace: true, lineLimit: 160 }),
     ...sdkServerBuilds(sdkServer).map((options) => build({ ...common, ...options, metafile: true, write: false })),
     // The library has only ES imports, because the caller's tools may load or bundle it.
-    build({ ...common, entryPoints: ["src/index.ts"], banner: {}, plugins: [] }),
+    // The Node.js client, which it imports, has TypeScript settings of its own.
+    build({ ...common, entryPoints: ["src/index.ts"], banner: {}, plugins: [], tsconfig: "tsconfig.json" }),
     build({ ...common, ...DASHBOARD_BUILD }),
   ]).finally(stop);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { parseSync } from "oxc-parser";
-import { FORBIDDEN, LAYERS, PURE_FILE, PURE_IMPORTS, TESTS_OF_BENCHMARKS } from "./layers.ts";
+import { FORBIDDEN, LAYERS, OUTSIDE_SRC, PURE_FILE, PURE_IMPORTS, TESTS_OF_BENCHMARKS } from "./layers.ts";
 
 export interface ImportError {
   readonly file: string;
@@ -65,7 +65,8 @@ export function importErrors(src: string, files: readonly string[]): readonly Im
 function* brokenRules(own: string, layer: string, path: string): Generator<string> {
   if (own.endsWith(".test.ts")) return;
   const isOutside = path.startsWith("..");
-  if (isOutside && !path.endsWith("package.json")) yield "leaves src";
+  const isShared = path.endsWith("package.json") || OUTSIDE_SRC[own]?.test(path);
+  if (isOutside && !isShared) yield "leaves src";
   else if (PURE_FILE.test(own) && !within(path, PURE_IMPORTS) && !PURE_FILE.test(path))
     yield "decide files must be pure: they may import only api, rules and other decide files";
   else if (!isOutside && !within(path, [layer, ...(LAYERS[layer] ?? [])])) yield `${layer} may not import this module`;

@@ -73,6 +73,11 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   bin: ["*"],
 };
 
+/** The files that may import from outside `src/`, and what they may import there. */
+export const OUTSIDE_SRC: Readonly<Record<string, RegExp>> = {
+  "library/ended-matches.ts": /^\.\.\/clients\/node\/src\//,
+};
+
 /** Decision files are pure: they may import only `api`, `rules` and each other. */
 export const PURE_FILE = /(^|\/)decide-[^/]*\.ts$/;
 export const PURE_IMPORTS: readonly string[] = ["api", "rules"];

@@ -6,8 +6,9 @@ import { Endpoint } from "./endpoint.ts";
 import { AllocatorError, MatchNotFoundError, UnavailableError } from "./errors.ts";
 import { join } from "./join-call.ts";
 import { type Answer, askClusters, askForMatch, type Question } from "./match-call.ts";
+import type { Allocators } from "./match-check.ts";
 import { askForPage } from "./match-page.ts";
-import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
+import { toEndedMatch, toListRequest, toMatch, toMatchRequest } from "./matches.ts";
 import { check, checkSeats, identityOf, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
 import { RetryBudget } from "./retry-budget.ts";
@@ -213,10 +214,17 @@ export class AllocatorClient {
     check(typeof open === "function", "endedMatches needs a function that returns the open matches");
     if (this.#isClosed) return;
     const context = this.#context(this.#endpoints, this.#sameCluster, options);
-    const watch = new EndWatch(open, this.#namespace, context, onError);
+    // Its retries must not use up those of confirmations.
+    const budget = new RetryBudget();
+    const ask: Allocators["ask"] = async (method, body, targets, signal) => {
+      const question = { method, body, isExact: true, retriesUnavailable: false };
+      const endpoints = this.#endpoints.filter((each) => targets.includes(each));
+      return (await askClusters(question, { ...context, endpoints, budget, signal }))[0].body;
+    };
+    const watch = new EndWatch(open, this.#namespace, { ...context, ask }, { ...context, onError });
     this.#watches.add(watch);
     try {
-      yield* watch.run();
+      for await (const end of watch.run()) yield toEndedMatch(end);
     } finally {
       this.#watches.delete(watch);
     }

@@ -1,14 +1,12 @@
 /** The loop of `endedMatches`. */
 import { setMaxListeners } from "node:events";
-import type { CallContext } from "./call.ts";
-import { KnownEnds } from "./known-ends.ts";
-import { MatchCheck } from "./match-check.ts";
+import { type End, KnownEnds } from "./known-ends.ts";
+import { type Allocators, type CheckContext, MatchCheck } from "./match-check.ts";
 import { type Group, groupOf, type Report, toGroups } from "./open-matches.ts";
 import { Refusals } from "./refusals.ts";
 import { ReportThrottle } from "./report-throttle.ts";
 import type { Body } from "./response.ts";
-import { RetryBudget } from "./retry-budget.ts";
-import type { EndedMatch, EndedMatchesOptions, MatchName, OpenMatches } from "./types.ts";
+import type { EndedMatchesOptions, MatchName, OpenMatches } from "./types.ts";
 
 const ROUND_MS = 500;
 
@@ -17,6 +15,8 @@ type WatchEvent =
   | { readonly kind: "End"; readonly key: string; readonly matchUid: string; readonly end: Body }
   | { readonly kind: "Problem"; readonly error: Error; readonly about: MatchName }
   | { readonly kind: "Fatal"; readonly error: unknown };
+
+type WatchOptions = EndedMatchesOptions & { readonly timeoutMs: number };
 
 const warn = (error: Error, about: MatchName): void =>
   process.emitWarning(`endedMatches cannot check ${JSON.stringify(about)}: ${error.message}`, {
@@ -31,7 +31,8 @@ const warn = (error: Error, about: MatchName): void =>
 export class EndWatch {
   readonly #open: OpenMatches;
   readonly #namespace: string;
-  readonly #context: CallContext;
+  readonly #context: CheckContext;
+  readonly #timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
   readonly #onError: NonNullable<EndedMatchesOptions["onError"]>;
   readonly #stopped = new AbortController();
@@ -44,18 +45,18 @@ export class EndWatch {
   readonly #events: WatchEvent[] = [];
   #wake = (): void => {};
 
-  constructor(open: OpenMatches, namespace: string, context: CallContext, onError: EndedMatchesOptions["onError"]) {
+  constructor(open: OpenMatches, namespace: string, allocators: Allocators, options: WatchOptions) {
     this.#open = open;
     this.#namespace = namespace;
     this.#refusals = new Refusals(namespace);
-    // Its retries must not use up those of confirmations.
-    this.#context = { ...context, budget: new RetryBudget(), signal: this.#stopped.signal };
-    this.#signal = context.signal;
-    this.#onError = onError ?? warn;
+    this.#context = { ...allocators, signal: this.#stopped.signal };
+    this.#timeoutMs = options.timeoutMs;
+    this.#signal = options.signal;
+    this.#onError = options.onError ?? warn;
     setMaxListeners(0, this.#stopped.signal);
   }
 
-  async *run(): AsyncGenerator<EndedMatch, void, undefined> {
+  async *run(): AsyncGenerator<End, void, undefined> {
     const stop = (): void => this.stop();
     this.#signal?.addEventListener("abort", stop);
     try {
@@ -110,7 +111,7 @@ export class EndWatch {
 
   /** A call of `open` that fails or hangs names no match. */
   async #readGroups(): Promise<Map<string, Group>> {
-    const { endpoints, timeoutMs } = this.#context;
+    const [{ endpoints }, timeoutMs] = [this.#context, this.#timeoutMs];
     let isSettled = false;
     const results = (async () => this.#open())();
     const settle = (): void => {
@@ -162,7 +163,7 @@ export class EndWatch {
   }
 
   /** Calls `onError`, and gives the ends that are new. */
-  *#takeEvents(): Generator<EndedMatch> {
+  *#takeEvents(): Generator<End> {
     for (const event of this.#events.splice(0)) {
       if (!this.#goesOn()) return;
       if (event.kind === "Fatal") throw event.error;

@@ -1,7 +1,16 @@
-import { toMatch } from "./matches.ts";
 import type { Group } from "./open-matches.ts";
 import type { Body } from "./response.ts";
-import type { EndedMatch } from "./types.ts";
+import type { MatchName } from "./types.ts";
+
+/** The end of one result. */
+export interface End {
+  readonly place: Group["place"];
+  readonly result: MatchName;
+  readonly name: string;
+  readonly matchUid: string;
+  /** As the allocator gave it. */
+  readonly body: Body;
+}
 
 /**
  * Owns the ends of the matches that the backend names. A match's first end wins, so an outcome never changes.
@@ -28,7 +37,7 @@ export class KnownEnds {
   }
 
   /** Returns the end of each of the match's results. Returns none if the match has an end, or is not named. */
-  add(key: string, matchUid: string, end: Body): EndedMatch[] {
+  add(key: string, matchUid: string, end: Body): End[] {
     const group = this.#groups.get(key);
     const ends = this.#ends.get(key) ?? new Map<string, Body>();
     if (!group?.matches.has(matchUid) || ends.has(matchUid)) return [];
@@ -36,25 +45,13 @@ export class KnownEnds {
     return toEnds(group, matchUid, end);
   }
 
-  *all(): Generator<EndedMatch> {
+  *all(): Generator<End> {
     for (const group of this.#groups.values())
       for (const [matchUid, end] of this.#ends.get(group.key) ?? []) yield* toEnds(group, matchUid, end);
   }
 }
 
-function toEnds({ place, matches }: Group, matchUid: string, end: Body): EndedMatch[] {
+function toEnds({ place, matches }: Group, matchUid: string, body: Body): End[] {
   const { name = "", results = [] } = matches.get(matchUid) ?? {};
-  const ended = toMatch(end, place.namespace, place.endpoint);
-  return results.map(({ matchId, fleet, world }) => ({
-    ...ended,
-    state: "Ended",
-    outcome: ended.outcome || "Unknown",
-    endCause: ended.endCause ?? "",
-    name,
-    matchUid,
-    matchId: matchId ?? "",
-    fleet: fleet || ended.fleet,
-    world: world || ended.world,
-    region: place.region || ended.region,
-  }));
+  return results.map((result) => ({ place, result, name, matchUid, body }));
 }

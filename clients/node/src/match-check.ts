@@ -1,9 +1,6 @@
 /** Asks the allocators which matches of one group have ended. */
-import type { CallContext } from "./call.ts";
-import type { Endpoint } from "./endpoint.ts";
 import { AllocatorError, InvalidRequestError, MatchNotFoundError, UnavailableError } from "./errors.ts";
-import { askClusters } from "./match-call.ts";
-import { type Group, namesOf, type Report } from "./open-matches.ts";
+import { type Group, namesOf, type Report, type Target } from "./open-matches.ts";
 import { type Body, BY_REASON } from "./response.ts";
 
 const MAX_MATCHES_PER_REQUEST = 500;
@@ -22,6 +19,19 @@ interface Reply extends Omit<Body, "ended"> {
   readonly errors?: readonly Partial<Record<"matchUid" | "cluster" | "reason" | "message", string>>[];
 }
 
+/** How the loop reaches the allocators. Stadion's `start()` runs the same loop on its own connection. */
+export interface Allocators {
+  readonly endpoints: readonly Target[];
+  /** Every endpoint leads to the same cluster. */
+  readonly sameCluster: boolean;
+  /** Asks some of `endpoints`, and rejects with an `AllocatorError`. An outage is not retried, because the next round asks again. */
+  ask(method: "check" | "get", body: object, endpoints: readonly Target[], signal: AbortSignal): Promise<Body>;
+}
+
+export interface CheckContext extends Allocators {
+  readonly signal: AbortSignal;
+}
+
 export interface CheckResult {
   /** The matches that no cache has. They have not necessarily ended. */
   readonly missing: readonly string[];
@@ -31,11 +41,11 @@ export interface CheckResult {
 
 export class MatchCheck {
   readonly #group: Group;
-  readonly #context: CallContext;
+  readonly #context: CheckContext;
   readonly #onEnd: (matchUid: string, end: Body) => void;
   readonly #report: Report;
 
-  constructor(group: Group, context: CallContext, onEnd: (matchUid: string, end: Body) => void, report: Report) {
+  constructor(group: Group, context: CheckContext, onEnd: (matchUid: string, end: Body) => void, report: Report) {
     this.#group = group;
     this.#context = context;
     this.#onEnd = onEnd;
@@ -60,7 +70,7 @@ export class MatchCheck {
   }
 
   /** The endpoints whose clusters may have the matches. Only they can say that one is missing. */
-  get #homes(): readonly Endpoint[] {
+  get #homes(): readonly Target[] {
     const { home } = this.#group;
     return home && !this.#context.sameCluster ? [home] : this.#context.endpoints;
   }
@@ -70,7 +80,7 @@ export class MatchCheck {
     const { endpoints, sameCluster } = this.#context;
     const { home, place } = this.#group;
     const homes = this.#homes;
-    const rank = (each: Endpoint): number => 2 * Number(each.isDown) + Number(each !== home);
+    const rank = (each: Target): number => 2 * Number(each.isDown) + Number(each !== home);
     const failures: AllocatorError[] = [];
     const problems: AllocatorError[] = [];
     let missing: readonly string[] | undefined;
@@ -96,7 +106,7 @@ export class MatchCheck {
   }
 
   /** Passes on the ends and the problems that the response names. */
-  async #ask(endpoint: Endpoint, matchUids: readonly string[]): Promise<Reply | AllocatorError> {
+  async #ask(endpoint: Target, matchUids: readonly string[]): Promise<Reply | AllocatorError> {
     const { place, matches } = this.#group;
     // An ordinary object would get a new hidden class for each key, which is slower than the rest of a round.
     const names: Record<string, string | undefined> = Object.create(null);
@@ -133,11 +143,9 @@ export class MatchCheck {
     for (const result of this.#group.matches.get(matchUid)?.results ?? []) this.#report(error, namesOf(result));
   }
 
-  /** An outage is not retried, because the next round asks again. */
-  async #call(method: "check" | "get", body: object, endpoints: readonly Endpoint[]): Promise<Reply | AllocatorError> {
+  async #call(method: "check" | "get", body: object, endpoints: readonly Target[]): Promise<Reply | AllocatorError> {
     try {
-      const question = { method, body, isExact: true, retriesUnavailable: false };
-      return (await askClusters(question, { ...this.#context, endpoints }))[0].body as Reply;
+      return (await this.#context.ask(method, body, endpoints, this.#context.signal)) as Reply;
     } catch (error) {
       if (error instanceof AllocatorError) return error;
       throw error;

@@ -1,7 +1,8 @@
 /** The requests and results of the calls that find, confirm and end matches. */
+import type { End } from "./known-ends.ts";
 import { check, checkNames, keepingNames, refuseUnknown } from "./request.ts";
 import { type Body, mapValues, toServer } from "./response.ts";
-import type { ListMatchesRequest, Match, MatchName } from "./types.ts";
+import type { EndedMatch, ListMatchesRequest, Match, MatchName } from "./types.ts";
 
 /** The allocator checks that the fields name one match. */
 export function toMatchRequest(match: MatchName, defaultNamespace: string): object {
@@ -63,5 +64,21 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     stopFailure: body.stopFailure ?? "",
     stopExitCode: body.stopExitCode ?? 0,
     endedAtExact: body.endedAtExact ?? false,
+  };
+}
+
+export function toEndedMatch({ place, result, name, matchUid, body }: End): EndedMatch {
+  const ended = toMatch(body, place.namespace, place.endpoint);
+  return {
+    ...ended,
+    state: "Ended",
+    outcome: ended.outcome || "Unknown",
+    endCause: ended.endCause ?? "",
+    name,
+    matchUid,
+    matchId: result.matchId ?? "",
+    fleet: result.fleet || ended.fleet,
+    world: result.world || ended.world,
+    region: place.region || ended.region,
   };
 }

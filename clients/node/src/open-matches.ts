@@ -1,11 +1,16 @@
 /** Sorts the results that a backend believes open by where they are checked. */
-import type { Endpoint } from "./endpoint.ts";
 import { InvalidRequestError } from "./errors.ts";
 import { baseOf } from "./transport.ts";
 import type { MatchName } from "./types.ts";
 
 /** Longer than any name that an allocator gives. A much longer one could make it refuse the whole request. */
 const MAX_NAME_LENGTH = 255;
+
+/** What the loop needs to know of an endpoint. */
+export interface Target {
+  readonly url: string;
+  readonly isDown: boolean;
+}
 
 export type Report = (error: unknown, about: MatchName) => void;
 
@@ -14,7 +19,7 @@ export interface Group {
   readonly key: string;
   readonly place: Readonly<Record<"endpoint" | "namespace" | "region" | "source", string>>;
   /** The endpoint that returned them, if they say so. */
-  readonly home: Endpoint | undefined;
+  readonly home: Target | undefined;
   /** By `matchUid`. Rooms on a shared server have the same one. */
   readonly matches: Map<string, { readonly name: string; readonly results: MatchName[] }>;
 }
@@ -32,7 +37,7 @@ export function namesOf(result: MatchName): MatchName {
 const keyOf = ({ endpoint, namespace, region, source }: Group["place"]): string =>
   `${endpoint}\n${namespace}\n${region}\n${source}`;
 
-export function groupOf(place: Group["place"], endpoints: readonly Endpoint[]): Group {
+export function groupOf(place: Group["place"], endpoints: readonly Target[]): Group {
   const home = endpoints.find(({ url }) => baseOf(url) === baseOf(place.endpoint));
   return { key: keyOf(place), place, home, matches: new Map() };
 }
@@ -41,7 +46,7 @@ export function groupOf(place: Group["place"], endpoints: readonly Endpoint[]): 
 export function toGroups(
   results: Iterable<MatchName>,
   defaultNamespace: string,
-  endpoints: readonly Endpoint[],
+  endpoints: readonly Target[],
   report: Report,
 ): Map<string, Group> {
   const groups = new Map<string, Group>();
