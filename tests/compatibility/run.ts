@@ -13,11 +13,11 @@ import { reportTotals, runVitest, type Totals } from "../../tools/tests/vitest.t
 import { DIFFERENCES, REPAIRS, SINCE } from "./differences.ts";
 import { applyEdit, checkReason } from "./edits.ts";
 import { selectSuites } from "./suites.ts";
-import { buildTree, fastCheckTestsOf, filesOf, type Part, useReleasedFastCheck, whyUnloadable } from "./tree.ts";
+import { buildTree, fastCheckTestsOf, filesOf, type Part, useReleasedLibraries, whyUnloadable } from "./tree.ts";
 
 function editedTree(commit: string, part: Part): string {
   const tree = buildTree(ROOT, commit, part);
-  useReleasedFastCheck(ROOT, commit, tree);
+  useReleasedLibraries(ROOT, commit, tree);
   for (const edit of [...REPAIRS, ...DIFFERENCES]) applyEdit(tree, part, edit);
   return tree;
 }

@@ -1,7 +1,7 @@
 /** Builds a source tree with the checkout's product and a release's tests. It holds none of the release's programs. */
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type BuildFailure, type BuildOptions, buildSync } from "esbuild";
 import { extractSync } from "tar";
 
@@ -54,16 +54,20 @@ export function whyUnloadable(tree: string, file: string): string | undefined {
   }
 }
 
-/** The release's tests get its own fast-check, because another major version has another API and generates other cases. */
-export function useReleasedFastCheck(checkout: string, commit: string, tree: string): void {
+/** The checkout has other versions of these, or none. Another fast-check would generate other cases. */
+const RELEASED_LIBRARIES = ["fast-check", "@google-cloud/agones-sdk", "prom-client"];
+
+export function useReleasedLibraries(checkout: string, commit: string, tree: string): void {
   const manifest = execFileSync("git", ["show", `${commit}:package.json`], { cwd: checkout, encoding: "utf8" });
   const prefix = join(tree, "..", "libraries");
-  const spec = `fast-check@${JSON.parse(manifest).devDependencies["fast-check"]}`;
-  execFileSync("npm", ["install", "--prefix", prefix, "--no-audit", "--no-fund", spec]);
-  for (const folder of ["src", "tests", "tools"]) {
-    mkdirSync(join(tree, folder, "node_modules"));
-    symlinkSync(join(prefix, "node_modules", "fast-check"), join(tree, folder, "node_modules", "fast-check"));
-  }
+  const specs = RELEASED_LIBRARIES.map((name) => `${name}@${JSON.parse(manifest).devDependencies[name]}`);
+  execFileSync("npm", ["install", "--prefix", prefix, "--no-audit", "--no-fund", ...specs]);
+  for (const folder of ["src", "tests", "tools"])
+    for (const name of RELEASED_LIBRARIES) {
+      const link = join(tree, folder, "node_modules", name);
+      mkdirSync(dirname(link), { recursive: true });
+      symlinkSync(join(prefix, "node_modules", name), link);
+    }
 }
 
 /** Returns the tree's path. It includes uncommitted changes, and nothing from an earlier run or build. */

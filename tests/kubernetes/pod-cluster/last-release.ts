@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { CACHE, ROOT } from "#tests/conformance/workspace.ts";
 import { sharedLibraries } from "../../../tools/images/images.ts";
 
-const [version, commit] = ["0.11.0", "d6a6a956"];
+const [version, commit] = ["0.12.0", "c4ffe929"];
 const folder = join(CACHE, `release-${commit}`);
 
 export const LAST_RELEASE = {

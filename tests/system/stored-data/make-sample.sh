@@ -79,6 +79,18 @@ spec: {replicas: 0, template: {spec: {ports: [{name: default, containerPort: 765
 END
   done
 fi
+if since 0.12.0; then
+  # A failed server's files, and a match that has ended on a reused server.
+  mkdir /srv/dumping
+  printf '#!/bin/sh\necho listening\nuntil [ -e /srv/saves/dump ]; do sleep 1; done\necho memory >core.txt\nrm /srv/saves/dump\nexit 4\n' >/srv/dumping/game.sh
+  chmod +x /srv/dumping/game.sh
+  stadion run --name dumping --copy /srv/dumping --ready-on-log listening -- ./game.sh
+  stadion allocate dumping --match-id dumped
+  touch /srv/saves/dump
+  stadion run --name reused --reuse --ready-on-log listening -- /bin/sh -c 'trap "exit 0" TERM; echo listening; while sleep 1; do :; done'
+  stadion allocate reused --wait 50s --match-id ended
+  stadion match end ended --fleet reused
+fi
 sleep 15
 rm /srv/saves/*
 

@@ -87,14 +87,18 @@ describe.for(SAMPLED_RELEASES)("what %s has stored", (version) => {
     );
 
     if (isSince("0.2.0")) {
-      const [crashed] = itemsAt("/apis/stadion.dev/v1/gameserverrecords");
-      const { gameServerName } = (crashed as unknown as GameServerRecord).spec;
+      const records = itemsAt("/apis/stadion.dev/v1/gameserverrecords") as unknown as GameServerRecord[];
+      const gameServerName = records.map(({ spec }) => spec.gameServerName).find((name) => name.startsWith("wrapped"));
       expect(await cluster.stadion(`why ${gameServerName}`)).toMatch(/code 3\b/);
       expect(await cluster.stadion(`logs ${gameServerName}`)).toContain("the game has crashed");
       expect(await cluster.stadion("rollout undo arena --to-revision 1")).toContain("arena");
       expect((await cluster.fleet("arena")).spec.template.metadata?.annotations?.note).toBe("<first> & more");
     }
     if (isSince("0.5.0")) expect(await cluster.stadion("logs --match-id crashed")).toContain("the game has crashed");
+    if (isSince("0.12.0")) {
+      const [folder = ""] = /\S*node\/failed\/[\w-]+/.exec(await cluster.stadion("why --match-id dumped")) ?? [];
+      expect(readFileSync(join(folder, "core.txt"), "utf8")).toBe("memory\n");
+    }
     if (isSince("0.7.0")) {
       const runs = (map: string) =>
         eventually(async () => {
