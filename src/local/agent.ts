@@ -57,7 +57,7 @@ export interface AgentEndedPod {
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
   readonly wrapperVerdict?: WrapperVerdict;
-  /** What a failed game wrote in its copied build. Without `folder`, none of it is kept. */
+  /** What the game wrote in its copied build. Without `folder`, none of it is kept. */
   readonly files?: { readonly folder?: string | undefined; readonly omitted: number };
 }
 

@@ -24,10 +24,10 @@ import type { StartHandlerContainer } from "./handler-container.ts";
 import { createHandlerRuntime } from "./handler-runtime.ts";
 import type { ImageResolver } from "./image-resolver.ts";
 import { EndedLogs } from "./logs/ended-logs.ts";
-import { FailedFiles } from "./logs/failed-files.ts";
 import { LogRotator } from "./logs/log-rotator.ts";
 import { MatchLogs, type WatchMatches } from "./logs/match-logs.ts";
 import { openMatchLog, openPodLog } from "./logs/pod-log.ts";
+import { ServerFiles } from "./logs/server-files.ts";
 import { createNodeRegistration, machineInfo, machineLabels } from "./node-registration.ts";
 import { containersOf } from "./pod/decide-pod.ts";
 import { killTimeOf } from "./pod/decide-restart.ts";
@@ -126,7 +126,7 @@ class ProcessNodeAgent implements NodeAgent {
         (file, error) => log.error({ file, error }, "Skipping corrupt pod state"),
         (error) => log.warn({ error }, "Leaving a mount point in the files of a deleted pod"),
       );
-      const files = new FailedFiles(join(folder.path, "failed"));
+      const files = new ServerFiles(folder.path);
       const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, files, clock, log });
       const endedMatches = new EndedLogs({ path: join(folder.path, "matches"), folder, clock, log });
       try {

@@ -10,7 +10,7 @@ import { type FoundMatch, serverOf } from "../ends/find-match.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { describeDrain, type Explanation } from "./explain.ts";
-import { keptFilesOf } from "./kept-files.ts";
+import { keptFilesOfMatch } from "./kept-files.ts";
 import { explainedBy, explainLimit } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
@@ -51,8 +51,7 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     ...(allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt)) && UNPLAYED),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
-    // A reused server may have failed in a later match.
-    files: await keptFilesOf(source, ending?.gameServerUID),
+    files: await keptFilesOfMatch(source, match),
   };
   return explainedBy(found, cause && explainLimit(cause, wrapperVerdict));
 }

@@ -108,3 +108,17 @@ test.runIf(process.platform === "linux")(
       });
   },
 );
+
+test("why names the save that a game has written in its copy at a clean stop", { tags: "slow" }, async () => {
+  const build = join(cluster.home, "saving");
+  mkdirSync(build);
+  writeProgram(join(build, "game"), `#!/bin/sh\ntrap ': >world.sav; exit 0' TERM\necho up\nsleep 600 & wait\n`);
+  await cluster.stadion(`run --name saves --copy ${build} --ready-on-log up -- ./game`);
+  const { gameServerName } = JSON.parse(await cluster.stadion("allocate saves --match-id saves -o json")).status;
+  await cluster.stadion("match end saves --fleet saves");
+  for (const subject of [gameServerName, "--match-id saves"])
+    await eventually(async () => {
+      const why = await cluster.stadion(`why ${subject}`);
+      expect(readdirSync(/ wrote: (.*)/.exec(why)?.[1] ?? why)).toEqual(["world.sav"]);
+    });
+});

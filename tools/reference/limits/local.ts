@@ -16,7 +16,7 @@ import * as config from "#cluster/apiserver/builtins/config.ts";
 import * as merge from "#cluster/apiserver/patch/strategic-merge.ts";
 import * as agent from "#cluster/node/agent.ts";
 import * as endedLogs from "#cluster/node/logs/ended-logs.ts";
-import * as failedFiles from "#cluster/node/logs/failed-files.ts";
+import * as serverFiles from "#cluster/node/logs/server-files.ts";
 import * as node from "#cluster/node/node-registration.ts";
 import * as objects from "#cluster/store/objects.ts";
 import * as overview from "#dashboard/allocation-status.ts";
@@ -64,8 +64,8 @@ export const LOCAL_LIMITS: LimitTables = {
     ["Logs of failures outside a match", logBudget("failed")],
     ["Logs of other ended servers", logBudget("other")],
     [
-      "Files of failed servers",
-      `${count(failedFiles.FILE_LIMITS.maxServerFiles)} for each server, and ${size(failedFiles.FILE_LIMITS.maxFleetBytes)} for each fleet`,
+      "Files of ended servers",
+      `${count(serverFiles.FILE_LIMITS.maxServerFiles)} for each server, and ${size(serverFiles.FILE_LIMITS.maxFleetBytes)} for each fleet's failures. Its normal ends get as much again.`,
     ],
   ],
   cli: [

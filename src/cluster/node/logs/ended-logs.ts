@@ -20,8 +20,8 @@ import { logFileOf } from "../process/process-host.ts";
 import type { PodRecord, StateFolder } from "../state/state-folder.ts";
 import { StateJournal } from "../state/state-journal.ts";
 import { lastBytes } from "./container-log.ts";
-import type { FailedFiles, KeptFiles } from "./failed-files.ts";
 import type { LogPlace } from "./log-parts.ts";
+import type { KeptFiles, ServerFiles } from "./server-files.ts";
 
 export type EndingKind = "failedMatch" | "match" | "failed" | "other";
 
@@ -40,7 +40,7 @@ export interface EndedPod {
   /** Set if only this match's part of the log is kept, which ends at `logEnd`. `uid` then names the copy. */
   readonly match?: LoggedMatch;
   readonly logEnd?: LogPlace;
-  /** What a failed game wrote in its copied build. `list` adds the folder, while that is kept. */
+  /** What the game wrote in its copied build. `list` adds the folder, while that is kept. */
   readonly files?: KeptFiles & { readonly folder?: string | undefined };
   readonly kind: EndingKind;
   /** Milliseconds since the epoch. */
@@ -77,7 +77,7 @@ export interface EndedLogsOptions {
   /** Where the logs of existing pods are. */
   readonly folder: Pick<StateFolder, "runFile" | "findScratchFolder">;
   /** Without it, only logs are kept. */
-  readonly files?: FailedFiles;
+  readonly files?: ServerFiles;
   readonly limits?: EndedLogLimits;
   readonly clock: Clock;
   readonly log: Logger;
@@ -130,10 +130,10 @@ export class EndedLogs implements Runnable {
 
   async #withFiles(pod: EndedPod): Promise<EndedPod> {
     const { folder, files: kept, log } = this.#options;
-    if (!pod.container || (pod.kind !== "failed" && pod.kind !== "failedMatch")) return pod;
+    if (!pod.container) return pod;
     const files = await kept
-      ?.keep(pod, folder.findScratchFolder(pod.uid, pod.container))
-      .catch((error: unknown) => log.warn({ error }, "Failed to keep the files of a failed server"));
+      ?.keep(asOwner(pod), folder.findScratchFolder(pod.uid, pod.container))
+      .catch((error: unknown) => log.warn({ error }, "Failed to keep the files of a server"));
     return files ? { ...pod, files } : pod;
   }
 
@@ -217,7 +217,7 @@ export class EndedLogs implements Runnable {
     }
     // A crash can leave copies that were never indexed.
     for (const name of await readdir(path)) if (!listed.has(name)) await rm(join(path, name), { force: true });
-    await this.#options.files?.open(this.#all());
+    await this.#options.files?.open(this.#all().map(asOwner));
     await this.#prune(index);
     return index;
   }
@@ -282,6 +282,11 @@ export class EndedLogs implements Runnable {
     return logFileOf(this.#options.folder.runFile(uid, container, run));
   }
 }
+
+const asOwner = (pod: EndedPod): EndedPod & { readonly hasFailed: boolean } => ({
+  ...pod,
+  hasFailed: pod.kind === "failed" || pod.kind === "failedMatch",
+});
 
 const sizeOf = ({ runs }: EndedPod): number => runs.reduce((sum, { bytes }) => sum + bytes, 0);
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
+import { FEW_CALLS } from "#runtime/file-jobs.ts";
 import { listTree } from "#runtime/file-tree.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -11,7 +12,7 @@ import { BuildCopies } from "../process/build-copies.ts";
 import { LogKeepingStore } from "../state/pod-store.ts";
 import { openStateFolder } from "../state/state-folder.ts";
 import { EndedLogs, LIMITS } from "./ended-logs.ts";
-import { FailedFiles, type FileLimits } from "./failed-files.ts";
+import { type FileLimits, ServerFiles } from "./server-files.ts";
 
 const MIB = 1024 * 1024;
 const onPosix = test.skipIf(process.platform === "win32");
@@ -36,7 +37,7 @@ async function openNode(limits?: FileLimits, diskMib?: number) {
     fs.utimesSync(join(snapshot, name), 1000, 1000);
   }
   const open = () => {
-    const files = new FailedFiles(join(home, "failed"), limits);
+    const files = new ServerFiles(home, limits);
     return new EndedLogs({ path: join(home, "ended"), folder, files, clock, log: silentLogger });
   };
   let logs = open();
@@ -97,9 +98,8 @@ onPosix.for([-1, process.getgid?.() ?? -1])("keeps what a failed game wrote, wit
   expect(fs.readFileSync(join(node.home, "saves/world"), "utf8")).toBe("saved");
 });
 
-onPosix("keeps nothing of a normal end, an unchanged copy, or a copy that has become a link", async () => {
+onPosix("keeps nothing of an unchanged copy, or a copy that has become a link", async () => {
   const node = await openNode();
-  expect(await node.end("normal", dump(1), { exitCode: 0 })).toBeUndefined();
   expect(await node.end("unchanged", () => {})).toBeUndefined();
   const replace = (copy: string) => {
     write(join(node.home, "saves/world"));
@@ -124,6 +124,29 @@ test("deletes a fleet's oldest files first, also after a restart, and the rest w
   await node.clock.advance(LIMITS.maxAgeMs);
   await node.restart();
   expect(node.onDisk()).toEqual([]);
+});
+
+test("keeps a save after a normal end, also among many files", async () => {
+  const node = await openNode();
+  const names = Array.from({ length: 2 * FEW_CALLS }, (_, index) => `world/${1000 + index}`);
+  const save = (copy: string) => names.map((name) => write(join(copy, name)));
+  const { folder, omitted } = (await node.end("a", save, { exitCode: 0 })) ?? {};
+  await node.restart();
+  expect([await filesIn(folder), omitted]).toEqual([names, 0]);
+});
+
+test.for([
+  ["a fleet's limit", { maxFleetBytes: 2.5 * MIB, maxServerFiles: 10 }, undefined],
+  ["a small disk", undefined, 256 + 10],
+] as const)("at %s, normal ends and crashes evict only their own files", async ([, limits, diskMib], { skip }) => {
+  const node = await openNode(limits, diskMib);
+  if (!node.hasDisk) skip("cannot mount");
+  await node.end("crash", dump(1));
+  for (const uid of "abcd") await node.end(uid, dump(1), { exitCode: 0 });
+  await node.restart();
+  expect(await node.kept()).toEqual(["d", "c", "crash"]);
+  for (const uid of "vwxyz") await node.end(uid, dump(2));
+  expect(await node.kept()).toEqual([...(diskMib ? ["z", "y"] : ["z"]), "d", "c"]);
 });
 
 test("keeps the newest files that fit, and counts the others", async () => {

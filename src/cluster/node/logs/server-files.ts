@@ -1,4 +1,7 @@
-/** Keeps the files that failed servers have created or changed in their copies of a build, such as crash dumps. */
+/**
+ * Keeps the files that servers have created or changed in their copies of a build, such as saves and crash dumps.
+ * Failures and normal ends have separate folders and limits, so that neither evicts the other's files.
+ */
 import { constants, existsSync } from "node:fs";
 import { copyFile, lstat, mkdir, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -7,7 +10,7 @@ import { removeTree } from "#runtime/remove-tree.ts";
 import { type ChangedFile, changedFiles } from "../process/build-copies.ts";
 
 export interface FileLimits {
-  /** Servers without a fleet count as one fleet for each namespace. */
+  /** For its failures, and again for its normal ends. Servers without a fleet count as one fleet for each namespace. */
   readonly maxFleetBytes: number;
   readonly maxServerFiles: number;
 }
@@ -25,19 +28,28 @@ interface Owner {
   readonly uid: string;
   readonly namespace: string;
   readonly fleet?: string;
+  readonly hasFailed: boolean;
 }
+
+const GROUPS = {
+  failed: { folder: "failed", shareOfSpare: 1 / 2 },
+  normal: { folder: "saved", shareOfSpare: 1 / 4 },
+} as const;
+type Group = (typeof GROUPS)[keyof typeof GROUPS];
+
+const groupOf = ({ hasFailed }: Owner): Group => (hasFailed ? GROUPS.failed : GROUPS.normal);
 
 /** For a file's entry, and for its folder. */
 const OVERHEAD_BYTES = 8192;
 
 const fleetOf = ({ namespace, fleet = "" }: Owner): string => `${namespace}/${fleet}`;
 
-/** Each pod has a folder in `path`. Calls must not overlap. */
-export class FailedFiles {
+/** Each pod has a folder below `path`. Calls must not overlap. */
+export class ServerFiles {
   readonly #path: string;
   readonly #limits: FileLimits;
   /** By the pod's UID, oldest first. */
-  readonly #kept = new Map<string, { readonly fleet: string; readonly bytes: number }>();
+  readonly #kept = new Map<string, { readonly group: Group; readonly fleet: string; readonly bytes: number }>();
 
   constructor(path: string, limits = FILE_LIMITS) {
     this.#path = path;
@@ -47,28 +59,35 @@ export class FailedFiles {
   /** Takes over the folders of these pods, and deletes any other. */
   async open(pods: readonly (Owner & { readonly endedAt: number; readonly files?: KeptFiles })[]): Promise<void> {
     for (const pod of pods.toSorted((a, b) => a.endedAt - b.endedAt))
-      if (pod.files && existsSync(join(this.#path, pod.uid)))
-        this.#kept.set(pod.uid, { fleet: fleetOf(pod), bytes: pod.files.bytes });
-    for (const name of existsSync(this.#path) ? await readdir(this.#path) : [])
-      if (!this.#kept.has(name)) await removeTree(join(this.#path, name));
+      if (pod.files && existsSync(this.#folder(groupOf(pod), pod.uid)))
+        this.#kept.set(pod.uid, { group: groupOf(pod), fleet: fleetOf(pod), bytes: pod.files.bytes });
+    for (const group of Object.values(GROUPS))
+      for (const uid of existsSync(this.#folder(group)) ? await readdir(this.#folder(group)) : [])
+        if (this.#kept.get(uid)?.group !== group) await removeTree(this.#folder(group, uid));
   }
 
   /** Undefined if none of the pod's files are kept. */
   folderOf(uid: string): string | undefined {
-    return this.#kept.has(uid) ? join(this.#path, uid) : undefined;
+    const kept = this.#kept.get(uid);
+    return kept && this.#folder(kept.group, uid);
+  }
+
+  #folder({ folder }: Group, uid = ""): string {
+    return join(this.#path, folder, uid);
   }
 
   /** Takes the changed files out of a container's scratch folder, the newest first. Undefined if there are none. */
   async keep(pod: Owner, scratch: string): Promise<KeptFiles | undefined> {
     const changed = (await changedFiles(scratch)).sort((a, b) => b.stats.ctimeMs - a.stats.ctimeMs);
     if (changed.length === 0) return undefined;
-    await mkdir(this.#path, { recursive: true, mode: 0o700 });
-    const { dev } = await lstat(this.#path);
+    const group = groupOf(pod);
+    await mkdir(this.#folder(group), { recursive: true, mode: 0o700 });
+    const { dev } = await lstat(this.#folder(group));
     // A move keeps the holes of a core dump, and a copy may not.
     const sizeOf = ({ stats }: ChangedFile): number =>
       OVERHEAD_BYTES + (stats.dev === dev ? stats.blocks * 512 : stats.size);
     const onDisk = changed.reduce((sum, file) => sum + (file.stats.dev === dev ? sizeOf(file) : 0), 0);
-    const maxAllBytes = await this.#maxAllBytes(onDisk);
+    const maxAllBytes = group.shareOfSpare * (await this.#spareBytes(onDisk));
     const chosen: ChangedFile[] = [];
     let bytes = 0;
     for (const file of changed) {
@@ -77,30 +96,33 @@ export class FailedFiles {
       chosen.push(file);
       bytes += sizeOf(file);
     }
-    await this.#shrink(this.#limits.maxFleetBytes - bytes, fleetOf(pod));
-    await this.#shrink(maxAllBytes - bytes);
+    await this.#shrink(group, this.#limits.maxFleetBytes - bytes, fleetOf(pod));
+    await this.#shrink(group, maxAllBytes - bytes);
     let moved = 0;
-    for (const { file, path } of chosen) if (await move(file, join(this.#path, pod.uid, path))) moved++;
-    if (moved > 0) this.#kept.set(pod.uid, { fleet: fleetOf(pod), bytes });
-    else await removeTree(join(this.#path, pod.uid));
+    for (const { file, path } of chosen) if (await move(file, join(this.#folder(group, pod.uid), path))) moved++;
+    if (moved > 0) this.#kept.set(pod.uid, { group, fleet: fleetOf(pod), bytes });
+    else await removeTree(this.#folder(group, pod.uid));
     return { bytes, omitted: changed.length - moved };
   }
 
   async remove(uid: string): Promise<void> {
-    if (this.#kept.has(uid)) await removeTree(join(this.#path, uid));
+    const folder = this.folderOf(uid);
+    if (folder) await removeTree(folder);
     this.#kept.delete(uid);
   }
 
-  /** Half of the space that copies of builds could use if nothing were kept. The next server also gets this one's space. */
-  async #maxAllBytes(candidateBytes: number): Promise<number> {
+  /** The space that copies of builds could use if nothing were kept. The next server also gets this one's space. */
+  async #spareBytes(candidateBytes: number): Promise<number> {
     const { bavail, bsize } = await statfs(this.#path);
     const free = this.#kept.values().reduce((sum, { bytes }) => sum + bytes, bavail * bsize + candidateBytes);
-    return (free - RESERVE_BYTES) / 2;
+    return free - RESERVE_BYTES;
   }
 
-  /** Deletes the oldest folders of a fleet, or of all fleets. */
-  async #shrink(maxBytes: number, fleet?: string): Promise<void> {
-    const folders = [...this.#kept].filter(([, each]) => fleet === undefined || each.fleet === fleet);
+  /** Deletes a group's oldest folders of a fleet, or of all fleets. */
+  async #shrink(group: Group, maxBytes: number, fleet?: string): Promise<void> {
+    const folders = [...this.#kept].filter(
+      ([, each]) => each.group === group && (fleet === undefined || each.fleet === fleet),
+    );
     let excess = folders.reduce((sum, [, { bytes }]) => sum + bytes, -maxBytes);
     for (const [uid, { bytes }] of folders) {
       if (excess <= 0) return;

@@ -1,8 +1,9 @@
 /** Gives each container of a copied build its own files, as a container runtime does with an image. */
 import { existsSync, type Stats } from "node:fs";
-import { lstat, readdir, rename, writeFile } from "node:fs/promises";
+import { lstat, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "#runtime/describe-error.ts";
+import { type FileCalls, runFileJob } from "#runtime/file-jobs.ts";
 import { type CopyOptions, copyTree, listTree, NoRoomError, type TreeEntry } from "#runtime/file-tree.ts";
 import { removeTree } from "#runtime/remove-tree.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
@@ -66,7 +67,7 @@ export interface ChangedFile {
   /** Absolute, and relative to the copy. */
   readonly file: string;
   readonly path: string;
-  readonly stats: Stats;
+  readonly stats: Pick<Stats, "dev" | "size" | "blocks" | "ctimeMs">;
 }
 
 /**
@@ -74,20 +75,35 @@ export interface ChangedFile {
  * and skips what it cannot read. It compares times, because the snapshot may be gone.
  */
 export async function changedFiles(scratch: string): Promise<ChangedFile[]> {
-  const statOf = (file: string): Promise<Stats | undefined> => lstat(file).catch(() => undefined);
-  const [root, marker] = [await statOf(join(scratch, COPY)), await statOf(join(scratch, OUTER_PACKAGE))];
-  if (!root?.isDirectory() || !marker) return [];
-  const copiedAt = marker.mtimeMs;
-  // A copied file has the modification time of its original, which can be in the future. An unpacked one can have any.
-  const isChanged = ({ ctimeMs, mtimeMs, birthtimeMs }: Stats): boolean =>
-    ctimeMs >= copiedAt && (mtimeMs >= copiedAt || birthtimeMs > copiedAt);
+  const statOf = (name: string): Promise<Stats | undefined> => lstat(join(scratch, name)).catch(() => undefined);
+  const root = await statOf(COPY);
+  if (!root?.isDirectory()) return [];
+  const marker = await statOf(OUTER_PACKAGE);
+  return marker
+    ? runFileJob(findChanged, { copy: join(scratch, COPY), device: root.dev, copiedAt: marker.mtimeMs })
+    : [];
+}
+
+/** A file job. */
+async function findChanged(
+  { join, lstat, readdir }: FileCalls,
+  { copy, device, copiedAt }: { readonly copy: string; readonly device: number; readonly copiedAt: number },
+): Promise<ChangedFile[]> {
+  const skipUnreadable = (error: NodeJS.ErrnoException): undefined => {
+    if (!error.syscall) throw error;
+  };
   const found: ChangedFile[] = [];
   const visit = async (folder: string): Promise<void> => {
-    for (const name of await readdir(join(scratch, COPY, folder)).catch(() => [])) {
-      const [path, file] = [join(folder, name), join(scratch, COPY, folder, name)];
-      const stats = await statOf(file);
-      if (stats?.isDirectory() && stats.dev === root.dev) await visit(path);
-      else if (stats?.isFile() && isChanged(stats)) found.push({ file, path, stats });
+    for (const name of (await readdir(join(copy, folder)).catch(skipUnreadable)) ?? []) {
+      const path = join(folder, name);
+      const file = join(copy, path);
+      const stats = await lstat(file).catch(skipUnreadable);
+      if (stats?.isDirectory() && stats.dev === device) await visit(path);
+      if (!stats?.isFile()) continue;
+      const { dev, size, blocks, ctimeMs, mtimeMs, birthtimeMs } = stats;
+      // A copied file has the modification time of its original, which can be in the future. An unpacked one can have any.
+      if (ctimeMs >= copiedAt && (mtimeMs >= copiedAt || birthtimeMs > copiedAt))
+        found.push({ file, path, stats: { dev, size, blocks, ctimeMs } });
     }
   };
   await visit("");

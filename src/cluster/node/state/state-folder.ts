@@ -18,7 +18,8 @@
  *     <folder>/pods/<uid>@tmp@shared               link to the files of TMPDIR, if they are not in /tmp (`temporary-folder.ts`)
  *     <folder>/failed-stops.json                   what the last stop of all pods reported (`shutdown.ts`)
  *     <folder>/ended/                              logs of deleted pods (`EndedLogs`)
- *     <folder>/failed/<uid>/                       what a failed server wrote in its copied build (`FailedFiles`)
+ *     <folder>/failed/<uid>/                       what a failed server wrote in its copied build (`ServerFiles`)
+ *     <folder>/saved/<uid>/                        the same after a normal end
  *     <folder>/matches/                            logs of ended matches (`MatchLogs`)
  *
  * Any other entry in `pods`, such as a folder `spare@<number>`, is listed as a pod that no longer exists, and removed.
