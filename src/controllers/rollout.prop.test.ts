@@ -69,20 +69,23 @@ function take(model: ModelFleet, step: Step): void {
 /** Shrinking such scenarios takes minutes and makes them little shorter. */
 const runs = { numRuns: 250, endOnFailure: true };
 
-test("after any history, a fleet converges to its replicas and template in bounded rounds without a violation", async () => {
-  await fc.assert(
-    fc.property(options, fc.array(step, { maxLength: 80, size: "max" }), (chosen, steps) => {
-      const model = new ModelFleet(chosen);
-      for (const each of steps) take(model, each);
-      const upperBound = 40 + 8 * model.sets;
-      let rounds = 0;
-      while (model.missing() !== undefined && rounds++ < upperBound) model.round();
-      expect(model.missing()).toBeUndefined();
-      expect(model.violations).toEqual([]);
-    }),
-    runs,
-  );
-});
+test.each([false, true])(
+  "after any history, a fleet converges to its replicas and template in bounded rounds without a violation (RollingUpdateSurge: %s)",
+  async (surges) => {
+    await fc.assert(
+      fc.property(options, fc.array(step, { maxLength: 80, size: "max" }), (chosen, steps) => {
+        const model = new ModelFleet({ ...chosen, surges });
+        for (const each of steps) take(model, each);
+        const upperBound = 40 + 8 * model.sets;
+        let rounds = 0;
+        while (model.missing() !== undefined && rounds++ < upperBound) model.round();
+        expect(model.missing()).toBeUndefined();
+        expect(model.violations).toEqual([]);
+      }),
+      runs,
+    );
+  },
+);
 
 test("a converged fleet causes no writes", async () => {
   await fc.assert(

@@ -150,7 +150,10 @@ export function fleetView(context: ViewContext): View {
     history: cache.history.series((each) => each === key),
     versions: versionsOf(cache, fleet, revisions, health.eligibilityOf).slice(0, PAGE_SIZE),
     rollout,
-    revisions: { items: revisionRows(fleet, revisions), unavailable: history && whyUnavailable(history) },
+    revisions: {
+      items: revisionRows(fleet, revisions, context.images?.() ?? {}),
+      unavailable: history && whyUnavailable(history),
+    },
     rolloutNote: conditionWith(fleet, "ServersInUse", "NewServersNotReady")?.message,
     autoscaler: autoscaler && summarizeAutoscaler(autoscaler, events),
     usage: [...usage("Counter", "counters"), ...usage("List", "lists")],

@@ -5,6 +5,8 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
+import type { ImageMap } from "#api/stadion/image-map.ts";
+import { runsInPlace } from "#operations/images.ts";
 import type { UndoProblem } from "#operations/lost-builds.ts";
 import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout, undoWarning } from "#operations/rollout.ts";
 import { undoProblems } from "#operations/undo-problems.ts";
@@ -45,8 +47,8 @@ function positionOf({ status }: Fleet): string {
 }
 
 /** Newest first. */
-export function revisionRows(fleet: Fleet, revisions: readonly Revision[]): RevisionRow[] {
-  const previous = previousRevision(fleet, revisions);
+export function revisionRows(fleet: Fleet, revisions: readonly Revision[], images: ImageMap): RevisionRow[] {
+  const previous = previousRevision(fleet, revisions, runsInPlace(images, fleet));
   return revisions
     .slice(-PAGE_SIZE)
     .reverse()

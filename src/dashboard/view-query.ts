@@ -1,4 +1,5 @@
 /** What a page asks to see. */
+
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Event } from "#api/core/event.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
@@ -6,6 +7,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { isDns1123Subdomain } from "#api/meta/names.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import { badRequest } from "#api/meta/status.ts";
+import type { ImageMap } from "#api/stadion/image-map.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import type { Ref } from "./protocol.ts";
 import type { Source } from "./source.ts";
@@ -50,6 +52,8 @@ export interface ViewContext {
   readonly eventsOf: (uid: string) => readonly Event[];
   /** The revisions with a fleet's label, or with any fleet's, watched in the same way. */
   readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
+  /** The local cluster's image mappings, watched in the same way. */
+  readonly images?: (() => ImageMap) | undefined;
   /** Only the local cluster serves the logs of ended servers. */
   readonly isLocal: boolean;
   readonly commandPrefix: string;

@@ -1,10 +1,11 @@
 /** Streams a view as server-sent events. Each event replaces the last, so a slow page skips states instead of queueing them. */
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
+import { CONFIG_MAPS, CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, readImageMap } from "#api/stadion/image-map.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
@@ -23,7 +24,9 @@ import type { ViewContext, ViewQuery } from "./view-query.ts";
 const REFRESH_MS = 500;
 const MAX_CHOICES = 1000;
 
-type Selectors = Pick<ListOptions, "fieldSelector" | "labelSelector">;
+type Selectors = Pick<ListOptions, "namespace" | "fieldSelector" | "labelSelector">;
+
+const IMAGE_MAP: Selectors = { namespace: IMAGE_MAP_NAMESPACE, fieldSelector: `metadata.name=${IMAGE_MAP_NAME}` };
 
 export async function* streamView(backend: Backend, query: ViewQuery, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const { caches, client, clock, cluster, commandPrefix, readOnly } = backend;
@@ -40,10 +43,11 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     void source.informer.run(AbortSignal.any([signal, stop.signal]));
     return source;
   };
-  const readers: Pick<ViewContext, "eventsOf" | "historyOf" | "isLocal"> = {
+  const readers: Pick<ViewContext, "eventsOf" | "historyOf" | "images" | "isLocal"> = {
     isLocal: backend.isLocal === true,
     eventsOf: (uid) => watch(EVENTS, { fieldSelector: `involvedObject.uid=${uid}` }).lister.list(),
     historyOf: (fleet) => watch(CONTROLLER_REVISIONS, { labelSelector: fleet ? revisionSelector(fleet) : FLEET_LABEL }),
+    images: backend.isLocal ? () => readImageMap(watch(CONFIG_MAPS, IMAGE_MAP).lister.list()[0]) : undefined,
   };
 
   for (let sent = ""; !signal.aborted;) {

@@ -8,7 +8,7 @@ import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserv
 import type { AdmissionRequest } from "#api/meta/admission.ts";
 import type { FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { digestOf } from "#rules/fleet/rollout.ts";
+import { digestOf } from "#rules/fleet/restarts.ts";
 import { stopCommandErrors } from "#rules/pod/stop-command.ts";
 
 /** `object` is the request's, after decoding. */

@@ -13,6 +13,7 @@ import { byName } from "#api/meta/object-order.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Client } from "#kube/client.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
+import { hasGivenUp, rolloutState } from "#rules/fleet/rollout.ts";
 import { describeCause } from "#rules/fleet/start-messages.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -54,7 +55,7 @@ export interface WaitOptions extends FleetTarget {
   readonly signal: AbortSignal;
   /** The wait fails with `TimedOut` after this long. */
   readonly timeoutMs: number;
-  /** Also fail, with `StartsFailError`, once the servers have failed four starts in a row. */
+  /** Also fail, with `StartsFailError`, once the servers have failed four starts in a row. It also fails once the fleet has given a release up. */
   readonly failFast?: boolean;
   /** Selects the Warning events that the caller prints itself. */
   readonly skipsEvent?: (event: Event) => boolean;
@@ -116,6 +117,8 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     const { cause } = failures;
     if (options.failFast && isFailing)
       throw new StartsFailError("TimedOut", `${standing}, and its game keeps failing: ${cause}`);
+    if (options.failFast && hasGivenUp(current))
+      throw new StadionError("TimedOut", `${standing}, and its new build has failed: ${rolloutState(current).message}`);
     const awaited = living.filter((server) => target.isCurrent?.(server) !== false);
     const isOver = waited >= timeoutMs;
     const notReady = await silence.look(awaited, { waited, isOver, startsFail: cause !== undefined });
@@ -323,14 +326,15 @@ function isReady(server: GameServer, isCurrent: WaitOptions["isCurrent"]): boole
 
 const isBusy = (server: GameServer): boolean => BUSY.has(server.status?.state) || waitsForPlayers(server);
 
-/** A server that waits for its players counts as in use only where Recreate keeps its place. */
+/** A server that waits for its players counts as in use only where it keeps its place. */
 function withoutReplacedWaits(
   servers: readonly GameServer[],
-  { spec }: Fleet,
+  { spec, status }: Fleet,
   { isCurrent }: FleetTarget,
 ): readonly GameServer[] {
   const others = servers.filter((server) => !waitsForPlayers(server));
-  const vacant = spec.strategy?.type === "Recreate" ? Math.max(0, (spec.replicas ?? 0) - others.length) : 0;
+  const keepsPlaces = spec.strategy?.type === "Recreate" || status?.rollout?.alone;
+  const vacant = keepsPlaces ? Math.max(0, (spec.replicas ?? 0) - others.length) : 0;
   const outdated = servers.filter((server) => waitsForPlayers(server) && isCurrent?.(server) === false);
   return [...others, ...outdated.slice(0, vacant)];
 }

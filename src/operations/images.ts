@@ -35,6 +35,12 @@ export const fleetMapping = (
   template: FleetSpec["template"] = fleet.spec.template,
 ): ImageCommand | undefined => mappedCommand(map, gameOf(template).image ?? "", objectKey(fleet));
 
+/** True if a fleet's servers run whatever is in a folder when they start. */
+export function runsInPlace(map: ImageMap, fleet: Fleet): boolean {
+  const mapping = fleetMapping(map, fleet);
+  return mapping !== undefined && !mapping.snapshot;
+}
+
 export async function loadImages(client: Reader): Promise<ImageMap> {
   return readImageMap(await storedMap(client));
 }

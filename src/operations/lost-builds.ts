@@ -13,7 +13,8 @@ import {
   sourceFolder,
   wrapperArguments,
 } from "#api/stadion/image-map.ts";
-import { RESTARTED_AT_ANNOTATION, type Revision } from "#rules/fleet/rollout.ts";
+import { RESTARTED_AT_ANNOTATION } from "#rules/fleet/restarts.ts";
+import type { Revision } from "#rules/fleet/rollout.ts";
 import { wrapperFlagValues } from "#rules/pod/wrapper.ts";
 import { changedFiles, newerFile, readBuild, statOf } from "./builds.ts";
 import { fleetMapping, gameOf, imagesOf } from "./images.ts";

@@ -6,6 +6,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import type { Client, Reader } from "#kube/client.ts";
+import { RESTARTED_AT_ANNOTATION, restarted, restartPatch } from "#rules/fleet/restarts.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
   describeMatches,
@@ -14,7 +15,6 @@ import {
   type Revision,
   type RolloutRequest,
   requestPatch,
-  restartPatch,
   revisionSelector,
   revisionsOf,
   rolloutState,
@@ -35,11 +35,22 @@ export async function listRevisions(client: Reader, fleet: Fleet): Promise<reado
   return revisionsOf(fleet, (await client.list(CONTROLLER_REVISIONS, scope)).items);
 }
 
-/** The revision with this number, or for 0 the one that an undo returns to by default. */
-export function findRevision(fleet: Fleet, revisions: readonly Revision[], number: number): Revision {
-  const found = number === 0 ? previousRevision(fleet, revisions) : revisions.find((each) => each.number === number);
+/** The revision with this number, or for 0 the one that an undo returns to by default. See `previousRevision` for `runsInPlace`. */
+export function findRevision(
+  fleet: Fleet,
+  revisions: readonly Revision[],
+  number: number,
+  runsInPlace = false,
+): Revision {
+  const found =
+    number === 0 ? previousRevision(fleet, revisions, runsInPlace) : revisions.find((each) => each.number === number);
   if (found) return found;
   const kept = revisions.map((each) => each.number).join(", ") || "none";
+  if (number === 0 && previousRevision(fleet, revisions, true))
+    throw refused(
+      fleet,
+      `has no earlier build that worked, only restarts of this one (revisions kept: ${kept}). To return to one anyway, add --to-revision`,
+    );
   const wanted = number > 0 ? `revision ${number}` : `earlier revision${revisions.length > 1 ? " that worked" : ""}`;
   const hint = number === 0 && revisions.length > 1 ? ". To return to one anyway, add --to-revision" : "";
   throw refused(fleet, `has no ${wanted} (revisions kept: ${kept})${hint}`);
@@ -115,11 +126,27 @@ export async function setPaused(client: Client, fleet: Fleet, paused: boolean): 
   return changed;
 }
 
-/** Starts a rollout of the same template. `now` is in milliseconds since the epoch. */
-export async function restartRollout(client: Client, fleet: Fleet, now: number): Promise<Fleet> {
+/**
+ * Starts a rollout of the same template. `now` is in milliseconds since the epoch.
+ *
+ * @param annotationsFor the Fleet's annotations to write with the restarted template
+ */
+export async function restartRollout(
+  client: Client,
+  fleet: Fleet,
+  now: number,
+  annotationsFor?: (template: Revision["template"]) => Readonly<Record<string, string>>,
+): Promise<Fleet> {
   requireUnpaused(fleet, "restart");
-  const cause = { metadata: { annotations: { [CHANGE_CAUSE_ANNOTATION]: "stadion rollout restart" } } };
-  return patchFleet(client, fleet, { ...restartPatch(now), ...cause });
+  const { template } = fleet.spec;
+  // The time has whole seconds, and must differ from that of the last restart.
+  const sinceLast = now - Date.parse(template.metadata?.annotations?.[RESTARTED_AT_ANNOTATION] ?? "");
+  const time = Math.abs(sinceLast) < 2000 ? Math.max(now, now - sinceLast + 1000) : now;
+  const annotations = {
+    [CHANGE_CAUSE_ANNOTATION]: "stadion rollout restart",
+    ...annotationsFor?.(restarted(template, time)),
+  };
+  return patchFleet(client, fleet, { ...restartPatch(time), metadata: { annotations } });
 }
 
 /** Promotes or aborts the rollout as `fleet` shows it. If it has moved on since, the controller ignores the request. */

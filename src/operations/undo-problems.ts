@@ -7,7 +7,7 @@ import { unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { previousRevision, type Revision } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { loadImages } from "./images.ts";
+import { loadImages, runsInPlace } from "./images.ts";
 import { lostBuild, type UndoProblem } from "./lost-builds.ts";
 import { listRevisions } from "./rollout.ts";
 
@@ -32,10 +32,13 @@ export async function undoProblems(
   return [...files, ...(await settingsProblems(client, fleet, target))];
 }
 
+export const isInPlace = async ({ client, isLocal }: UndoContext, fleet: Fleet): Promise<boolean> =>
+  !!isLocal && runsInPlace(await loadImages(client).catch(() => ({})), fleet);
+
 /** Why the default undo would be refused, for commands that suggest it. Undefined if nothing is known against it. */
 export async function undoObstacle(context: UndoContext, fleet: Fleet): Promise<string | undefined> {
   const revisions = await listRevisions(context.client, fleet).catch(() => []);
-  const target = previousRevision(fleet, revisions);
+  const target = previousRevision(fleet, revisions, await isInPlace(context, fleet));
   const problems = target ? await undoProblems(context, fleet, revisions, target) : [];
   return problems.find(({ needsForce }) => needsForce)?.message;
 }

@@ -16,12 +16,12 @@ import {
   undoRollout,
   undoWarning,
 } from "#operations/rollout.ts";
-import { type UndoContext, undoProblems } from "#operations/undo-problems.ts";
+import { isInPlace, type UndoContext, undoProblems } from "#operations/undo-problems.ts";
 import { describeMatches, matchesOf, type RolloutRequest, rolloutState, templateHash } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
-import { undoneWorldWarning } from "../one-world.ts";
+import { noteWait, undoneWorldWarning } from "../one-world.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 import { type HistoryOptions, printHistory } from "../rollout/history.ts";
 import { followRollout, type StatusOptions } from "../rollout/status.ts";
@@ -97,7 +97,7 @@ export function addRollout(program: Command, session: Session): void {
   define<UndoOptions>("undo", "return to an earlier revision", (client, fleet, options) =>
     undo(session, client, fleet, options),
   )
-    .option("--to-revision <number>", "by default the newest stable revision", wholeNumber)
+    .option("--to-revision <number>", "by default the newest stable revision of another build", wholeNumber)
     .option("--force", "proceed even if that revision's files, ConfigMaps or Secrets are gone");
   define("pause", "stop the rollout where it is, and hold back template changes", async (client, fleet) => {
     const changed = await setPaused(client, fleet, true);
@@ -107,10 +107,11 @@ export function addRollout(program: Command, session: Session): void {
     const changed = await setPaused(client, fleet, false);
     return [changed, changed === fleet ? "is not paused" : "resumed"];
   });
-  define("restart", "replace every server, letting matches finish", async (client, fleet) => [
-    await restartRollout(client, fleet, systemClock.now()),
-    "restarted",
-  ]);
+  define("restart", "replace every server, letting matches finish", async (client, fleet) => {
+    const changed = await restartRollout(client, fleet, systemClock.now());
+    await noteWait(session, client, changed);
+    return [changed, "restarted"];
+  });
   define<{ full?: boolean }>("promote", "end the current canary step, or override an abort", (client, fleet, options) =>
     request(session, client, fleet, options.full ? "promote-full" : "promote"),
   ).option("--full", "skip all remaining steps");
@@ -139,8 +140,9 @@ const undoContext = ({ kubernetes, dataDir }: Session, client: Client): UndoCont
 
 async function undo(session: Session, client: Client, fleet: Fleet, options: UndoOptions): Promise<Outcome> {
   const revisions = await listRevisions(client, fleet);
-  const revision = findRevision(fleet, revisions, options.toRevision ?? 0);
-  const problems = await undoProblems(undoContext(session, client), fleet, revisions, revision);
+  const context = undoContext(session, client);
+  const revision = findRevision(fleet, revisions, options.toRevision ?? 0, await isInPlace(context, fleet));
+  const problems = await undoProblems(context, fleet, revisions, revision);
   const obstacles = problems.filter(({ needsForce }) => needsForce);
   if (obstacles.length > 0 && !options.force) {
     const lines = obstacles.map(({ message, remedy }) => `${message}. ${remedy}`);
@@ -153,8 +155,9 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   if (changed === fleet) return [fleet, `is already at revision ${number}`];
   const risk = undoWarning(fleet, revision);
   if (risk) session.terminal.err(`Warning: ${risk}`);
-  const world = await undoneWorldWarning(client, fleet, session.commandPrefix);
+  const world = await undoneWorldWarning(client, fleet, revision, session.commandPrefix);
   if (world) session.terminal.err(`Warning: ${world}`);
+  await noteWait(session, client, changed);
   if (startsCanary(fleet, revision))
     session.terminal.err(
       `Revision ${number} goes through the canary steps. To skip them: ${session.commandPrefix} rollout promote ${name}${namespaceFlag(namespace)} --full`,

@@ -6,7 +6,7 @@ import { FLEET_LABEL, SDK_VERSION_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { changeImages } from "#operations/images.ts";
-import { digestOf } from "#rules/fleet/rollout.ts";
+import { digestOf } from "#rules/fleet/restarts.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
 

@@ -19,10 +19,12 @@ import {
   describeMatches,
   failingRevisions,
   fallbackRevision,
+  hasGivenUp,
   isInCanary,
   rolloutState,
 } from "#rules/fleet/rollout.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
+import { retryAdvice } from "../one-world.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 
 const FIRST_POLL_MS = 100;
@@ -141,6 +143,7 @@ function* warningsOf(fleet: Fleet, commandPrefix: string): Generator<Warning> {
       "with Recreate, no other revision takes over.",
       ` To roll back, run: ${commandPrefix} rollout undo ${fleet.metadata.name}${namespaceFlag(fleet.metadata.namespace ?? "")}`,
     ];
+  if (hasGivenUp(fleet)) yield [`alone ${rollout?.revision}`, retryAdvice(fleet, commandPrefix)];
   const stops = describeFailedStops(rollout);
   if (stops) yield [`stops ${rollout?.revision}`, `${stops}. If a script calls Shutdown, it may be hiding crashes.`];
 }

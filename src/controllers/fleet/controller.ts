@@ -1,5 +1,6 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
@@ -17,6 +18,7 @@ import { decideOldServers, type OldServers, savesPersist } from "../decide-old-s
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
+import { decideGames, hasOneSave } from "./decide-alone.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideMatches } from "./decide-matches.ts";
 import { decideRevision } from "./decide-revision.ts";
@@ -107,11 +109,20 @@ export function createFleetController(options: FleetOptions): Controller {
 const LATE_MS = 1000;
 
 /** The decisions that cannot be derived from the sets again. */
-const decisionsIn = ({ revision, stableGameServerSet, abort, canary, makingRoom }: RolloutStatus = {}) => ({
+const decisionsIn = ({
+  revision,
+  stableGameServerSet,
+  abort,
+  canary,
+  makingRoom,
+  alone,
+  phase,
+}: RolloutStatus = {}) => ({
   revision,
   stableGameServerSet,
   abort,
   makingRoom,
+  alone: alone && { isBlocked: phase === "Blocked" },
   step: canary?.step,
   promoted: canary?.promoted,
 });
@@ -141,14 +152,15 @@ class FleetReconciler {
   }
 
   async reconcile(key: string): Promise<Outcome> {
-    const { clock, autoscalingOf } = this.#options;
+    const { clock, autoscalingOf, keepsFiles } = this.#options;
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
-    const roles = decideRevision(fleet, sets, clock.now());
+    const autoscaling = autoscalingOf?.(fleet);
+    const isOneSave = hasOneSave(fleet, keepsFiles, autoscaling?.maxReplicas);
+    const roles = decideRevision(fleet, sets, clock.now(), isOneSave);
     const revisions = { ...roles, rollout: decideMatches(roles, (set, stored) => this.#matches.totalOf(set, stored)) };
     const observation = this.#observer.observe(fleet, revisions);
-    const autoscaling = autoscalingOf?.(fleet);
     const stopping = this.#oldServersOf(fleet, revisions.old, autoscaling);
     const plan = decideRollout({
       fleet,
@@ -158,6 +170,7 @@ class FleetReconciler {
       hasBehavior: !!autoscaling?.hasBehavior,
       occupied: stopping.awaited.filter(waitsForPlayers).length,
       surges: this.#surges(fleet),
+      games: isOneSave && roles.old.length > 0 ? decideGames(fleet, sets, this.#serversOf, clock.now()) : undefined,
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -184,6 +197,9 @@ class FleetReconciler {
     if (waitMs < Infinity) return { requeueAfterMs: waitMs };
   }
 
+  readonly #serversOf = ({ metadata }: GameServerSet): readonly GameServer[] =>
+    this.#options.informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "");
+
   /** A second game beside the match of a fleet of one would load an older save. */
   #surges(fleet: Fleet): boolean {
     const { gates, keepsFiles } = this.#options;
@@ -193,13 +209,13 @@ class FleetReconciler {
 
   /** The servers of the sets `old` that Recreate waits for. */
   #oldServersOf(fleet: Fleet, old: readonly GameServerSet[], autoscaling: Autoscaling | undefined): OldServers {
-    const { clock, informers, keepsFiles } = this.#options;
+    const { clock, keepsFiles } = this.#options;
     const awaited = fleet.spec.strategy?.type === "Recreate" ? old : [];
     const mayOverlap = awaited.length > 0 && !keepsFiles && !alwaysAwaitsExits(fleet);
     const { awaitsExits } = safeguardsOf(fleet);
     const maxReplicas = (mayOverlap && (awaitsExits ? autoscaling?.maxReplicas() : Infinity)) || 0;
     return decideOldServers(
-      awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
+      awaited.flatMap(this.#serversOf),
       Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),
       clock.now(),
     );

@@ -151,8 +151,9 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
 export const isReopening = ({ spec }: Fleet, { fromZero }: RolloutStatus): boolean => !!fromZero && !!spec.replicas;
 
 /** Names the remedy if the problem may be a lock that the old servers hold, which looks the same as a broken build. */
-function withLockAdvice(problem: string | undefined, { spec }: Fleet, { current, fallback }: Sets): string | undefined {
-  if (!problem || !isServing(fallback) || lacksNodes(current) || spec.strategy?.canary) return problem;
+function withLockAdvice(problem: string | undefined, { spec }: Fleet, sets: Sets): string | undefined {
+  const { current, fallback, rollout } = sets;
+  if (!problem || rollout.alone || !isServing(fallback) || lacksNodes(current) || spec.strategy?.canary) return problem;
   if (spec.replicas !== 1 && failureOf(current)) return problem;
   return `${problem}; if a new server cannot start until an old one has stopped, use the strategy Recreate`;
 }

@@ -1,7 +1,7 @@
 /** Keeps the outcomes of a fleet's earlier revisions, and decides which old sets are kept from new players. */
 import type { FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { EarlierRevision, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { digestOf, MAX_REVISIONS } from "#rules/fleet/rollout.ts";
+import { buildDigestOf, digestOf, recordedBuildOf, surplusRevisions } from "#rules/fleet/restarts.ts";
 import { allocationWeight } from "#rules/gameserver/eligibility.ts";
 
 export function earlierRevisionWith(
@@ -27,11 +27,35 @@ export function withOutcome(
   const others = earlierRevisions.filter(
     (each) => each.revision !== revision && (!set || each.templateDigest !== templateDigest),
   );
-  const all = [...others, { ...record, matches, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
-    (a, b) => a.revision - b.revision,
+  const buildDigest = set && buildDigestOf(set.spec.template);
+  const digests = { templateDigest, ...(buildDigest !== templateDigest && { buildDigest }) };
+  const all: EarlierRevision[] = [...others, { ...record, matches, gameServerSet: set?.metadata.name, ...digests }];
+  all.sort((a, b) => a.revision - b.revision);
+  const dropped = surplusRevisions(all, (each) => ({
+    build: recordedBuildOf(each),
+    isStable: each.outcome === "Stable",
+    isNeeded: each.revision === stableRevision,
+  }));
+  return { ...rollout, earlierRevisions: all.filter((each) => !dropped.includes(each)) };
+}
+
+/** An undo from `set` to another build also undoes the stable revisions that differ from that set's only by a restart. */
+export function withRestartsUndone(
+  rollout: RolloutStatus,
+  set: GameServerSet,
+  restored: FleetSpec["template"],
+  sets: readonly GameServerSet[],
+): RolloutStatus {
+  const build = buildDigestOf(set.spec.template);
+  if (build === buildDigestOf(restored)) return rollout;
+  // Records of 0.12.0 lack the build.
+  const names = sets.filter(({ spec }) => buildDigestOf(spec.template) === build).map(({ metadata }) => metadata.name);
+  const earlierRevisions = rollout.earlierRevisions?.map((each) =>
+    each.outcome === "Stable" && (recordedBuildOf(each) === build || names.includes(each.gameServerSet))
+      ? { ...each, outcome: "Undone" as const, wasStable: true }
+      : each,
   );
-  const dropped = all.length > MAX_REVISIONS && all.find((each) => each.revision !== stableRevision);
-  return { ...rollout, earlierRevisions: all.filter((each) => each !== dropped) };
+  return { ...rollout, earlierRevisions };
 }
 
 export const earlierRevisionOf = (
@@ -42,9 +66,13 @@ export const earlierRevisionOf = (
 
 /**
  * True if an old set's build was blocked, aborted or undone. Without an outcome, a set that has a weight stays limited:
- * it is a canary that was never promoted, or it has outlived the record of its revision.
+ * it is a canary that was never promoted, or it has outlived the record of its revision. Restarts can push out that
+ * record, so the set is also rejected once no revision of its build is stable, and one was undone.
  */
 export function isRejected(rollout: RolloutStatus, set: GameServerSet): boolean {
   const outcome = earlierRevisionOf(rollout, set)?.outcome;
-  return outcome ? outcome !== "Stable" : allocationWeight(set) !== undefined;
+  if (outcome) return outcome !== "Stable";
+  const build = buildDigestOf(set.spec.template);
+  const outcomes = rollout.earlierRevisions?.flatMap((each) => (recordedBuildOf(each) === build ? each.outcome : []));
+  return allocationWeight(set) !== undefined || (!!outcomes?.includes("Undone") && !outcomes.includes("Stable"));
 }

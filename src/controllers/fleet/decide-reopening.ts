@@ -1,6 +1,7 @@
 /**
  * A fleet that was scaled to zero reopens with its current template alone, because the old build may no longer suit its
- * backend or its clients. The old build returns only if the new one does not work.
+ * backend or its clients. The old build returns only if the new one does not work. A revision that starts alone is judged in
+ * the same way.
  */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
@@ -12,7 +13,7 @@ const MAX_START_SECONDS = 600;
 /** The limit once most servers have failed or cannot be pulled. The kubelet repeats a pull within it. */
 const DOUBTFUL_START_MS = 30_000;
 
-interface ReopeningSnapshot extends Pick<Revisions, "fallback" | "rollout"> {
+interface ReopeningSnapshot extends Pick<Revisions, "current" | "fallback" | "rollout"> {
   readonly fleet: Fleet;
   /** The fleet's autoscaler has `spec.behavior`. Such a fleet can be at zero just because nobody is playing. */
   readonly hasBehavior: boolean;
@@ -22,11 +23,12 @@ interface ReopeningSnapshot extends Pick<Revisions, "fallback" | "rollout"> {
 
 /** The next value of `status.rollout.fromZero`. */
 export function decideFromZero(snapshot: ReopeningSnapshot): boolean {
-  const { fleet, fallback, rollout, hasBehavior } = snapshot;
+  const { fleet, current, fallback, rollout, hasBehavior } = snapshot;
   const { replicas, strategy, paused } = fleet.spec;
-  if (hasBehavior || strategy?.canary || isInCanary(rollout)) return false;
+  if ((hasBehavior && !rollout.alone) || strategy?.canary || isInCanary(rollout)) return false;
   if (!replicas) return true;
   const isHalted = paused || rollout.abort !== undefined || rollout.phase === "Blocked";
+  if (rollout.alone && fallback && !current?.spec.replicas) return !isHalted;
   return !!rollout.fromZero && fallback?.spec.replicas === 0 && !isHalted && mayWork(snapshot);
 }
 

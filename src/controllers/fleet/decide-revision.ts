@@ -2,10 +2,11 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { restartsAlone } from "#rules/fleet/restarts.ts";
 import { hasTemplateOf, matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
-import { earlierRevisionOf, earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
+import { earlierRevisionOf, earlierRevisionWith, withOutcome, withRestartsUndone } from "./decide-outcomes.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** What the fleet's template means for its current revision. */
@@ -34,8 +35,15 @@ export interface Revisions {
 /**
  * When several sets have the fleet's template, the oldest is current and the others are drained like old revisions. `now`
  * is in milliseconds since the epoch.
+ *
+ * @param hasOneSave see `decide-alone.ts`
  */
-export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now: number): Revisions {
+export function decideRevision(
+  fleet: Fleet,
+  sets: readonly GameServerSet[],
+  now: number,
+  hasOneSave: boolean = false,
+): Revisions {
   const living = sets.filter(({ metadata }) => !metadata.deletionTimestamp).toSorted(anyOf(byAge, byName));
   const stored = fleet.status?.rollout ?? {};
   const matching = living.find((set) => hasTemplateOf(fleet, set));
@@ -56,7 +64,9 @@ export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now
   if (change === "Release" && fleet.spec.strategy?.canary) rollout = { ...rollout, canary: { step: 0 } };
   if (change !== "Held") rollout = { ...rollout, templateHash: hash };
 
-  const keepsFallback = safeguardsOf(fleet).fallsBack || rollout.abort !== undefined;
+  // The revision before such a restart would start the same files, and keep the new one from being tried again.
+  const fallsBack = safeguardsOf(fleet).fallsBack && !(hasOneSave && restartsAlone(fleet));
+  const keepsFallback = fallsBack || rollout.abort !== undefined;
   const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
   return { change, current, old, fallback, rollout: withRoles(rollout, current, old, fallback) };
 }
@@ -115,6 +125,7 @@ function superseded(
   };
   const wasStable = outcome === "Undone" && outcomeOf(stored, revision) === "Stable";
   next = withOutcome(next, previous, { revision, outcome, matches, ...(wasStable && { wasStable }) });
+  if (previous && restored !== undefined) next = withRestartsUndone(next, previous, fleet.spec.template, sets);
   // An undone build that carries the next release is stable again.
   const stable = named(sets, next.stableGameServerSet);
   const isCarrier = stable && restored === undefined && safeguardsOf(fleet).fallsBack;

@@ -4,6 +4,7 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { hasTemplateOf, isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
+import { decideAlone, type Games } from "./decide-alone.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
@@ -13,7 +14,7 @@ import type { Revisions } from "./decide-revision.ts";
 import { replicaCounts, sum } from "./decide-shrink.ts";
 import { blocked, decideSizing, decideStage, describeStage, type Sizing, STAGES } from "./decide-stage.ts";
 
-/** How often a fleet is checked while its decision depends on Pods, whose changes cause no pass. */
+/** How often a fleet is checked while its decision depends on Pods or players, whose changes cause no pass. */
 const POLL_MS = 5000;
 
 export interface RolloutSnapshot {
@@ -28,6 +29,8 @@ export interface RolloutSnapshot {
   readonly occupied?: number;
   /** Old servers in use may take the fleet above its replicas, by its surge. */
   readonly surges?: boolean;
+  /** Undefined unless the fleet keeps one save, and has an old set. */
+  readonly games?: Games | undefined;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -45,12 +48,23 @@ export interface RolloutPlan extends Revisions {
 }
 
 export function decideRollout(input: RolloutSnapshot): RolloutPlan {
-  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, occupied = 0, surges = false, now } = input;
+  const {
+    fleet,
+    revisions,
+    observation,
+    isAutoscaled,
+    hasBehavior = false,
+    occupied = 0,
+    surges = false,
+    games,
+    now,
+  } = input;
   const { current, old, fallback } = revisions;
   const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
   const candidates = observation?.candidates ?? [];
-  const fromZero = decideFromZero({ ...revisions, fleet, hasBehavior, candidates, hasFailures }) || undefined;
-  let rollout: RolloutStatus = { ...revisions.rollout, fromZero };
+  let rollout: RolloutStatus = { ...revisions.rollout, alone: decideAlone(fleet, revisions, games) || undefined };
+  const fromZero = decideFromZero({ ...revisions, rollout, fleet, hasBehavior, candidates, hasFailures }) || undefined;
+  rollout = { ...rollout, fromZero };
   const health = decideHealth(fleet, { ...revisions, rollout }, observation);
   const availableReplicas = health.available + health.availableInUse;
   const { started, probationPassed } = health;
@@ -62,9 +76,11 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(outdated, ({ busy }) => busy) - occupied);
   // In a busy fleet some servers are always starting, so those that have completed a match count too.
   const up = availableReplicas + (observation?.completed ?? 0);
-  const snapshot = { ...revisions, fleet, rollout, health, needed, up };
-  const stage = decideStage(snapshot);
+  const stage = decideStage({ ...revisions, fleet, rollout, health, games, needed, up });
   const rules = STAGES[stage];
+  // The stable revision must not return beside a match of the rejected one either.
+  if (rules.isRejected && games?.inUse.has(current)) rollout = { ...rollout, alone: true };
+  const snapshot = { ...revisions, fleet, rollout, health, games, needed, up };
 
   // A reopening fleet has no old server to replace, so a few stragglers must not bring the old build back.
   const hasReopened = isReopening(fleet, rollout) && probationPassed && 2 * up >= needed;
@@ -79,7 +95,7 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
   const makingRoom = decideMakingRoom({ ...snapshot, sizing }, observation, now);
   const needsRoom = makingRoom ? !makingRoom.done : lacksRoom(fleet, revisions);
-  if (isReopening(fleet, rollout) || needsRoom || stage === "Straggling") waits.push(POLL_MS);
+  if (isReopening(fleet, rollout) || needsRoom || games || stage === "Straggling") waits.push(POLL_MS);
   const state = describeStage(stage, snapshot);
   return {
     ...revisions,

@@ -2,6 +2,7 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
+import type { Games } from "./decide-alone.ts";
 import { decideCarry, type Sizes } from "./decide-carry.ts";
 import { isBehind } from "./decide-health.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
@@ -32,6 +33,7 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   const { current, old, health, sizing, surges } = plan;
   // A scale to zero stops every idle server at once, whatever the mode.
   if (sizing.mode === "Recreate" || !fleet.spec.replicas) return recreate({ fleet, current, old }, awaited);
+  if (sizing.mode === "Alone") return alone(plan, sizing.games, sizing.carrier);
   if (sizing.mode !== "Roll") return withOverflow(decideCarry({ ...plan, fleet }, sizing), { ...plan, fleet });
   // To a rolling update, a server is still starting until it has been Ready for minReadySeconds.
   const young = replicaCounts(current).ready - health.available;
@@ -58,6 +60,19 @@ const blocksUndo = ({ current, old, rollout }: RolloutPlan): boolean =>
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {
   const readyReplicas = Math.max(0, (object.status?.readyReplicas ?? 0) - count);
   return count === 0 ? object : { ...object, status: { ...object.status, readyReplicas } };
+}
+
+/** Gives the fleet's one server to `carrier`, or else to the current set, once the games of all other sets have exited. */
+function alone({ current, old }: RolloutPlan, games: Games, carrier: GameServerSet | undefined): Sizes {
+  const chosen = carrier ?? current;
+  const others = [...old, ...(current ? [current] : [])].filter((set) => set !== chosen);
+  const isGone = (set: GameServerSet): boolean =>
+    set.spec.replicas === 0 && replicaCounts(set).replicas === 0 && !isBehind(set) && !games.running.has(set);
+  // A game that started before another was allocated has an outdated save, so it must not stay for the next match.
+  const stays = replicaCounts(chosen).spec > 0 && !others.some((set) => games.inUse.has(set));
+  const size = stays || games.inUse.has(chosen) || others.every(isGone) ? 1 : 0;
+  const sizes = old.map((set) => [set, set === chosen ? size : 0] as const);
+  return { current: carrier ? 0 : size, old: new Map(sizes.filter(([set, wanted]) => set.spec.replicas !== wanted)) };
 }
 
 /** Stops the old sets' idle servers, and replaces each once it no longer keeps its place. */

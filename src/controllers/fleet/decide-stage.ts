@@ -3,7 +3,8 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
-import { isInCanary, type RolloutState } from "#rules/fleet/rollout.ts";
+import { isInCanary, type RolloutState, SERVER_IN_USE } from "#rules/fleet/rollout.ts";
+import type { Games } from "./decide-alone.ts";
 import { isManual, stepOf } from "./decide-canary.ts";
 import { failureOf, type Health, isServing, probationMs, troubleOf } from "./decide-health.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
@@ -14,6 +15,8 @@ import { replicaCounts } from "./decide-shrink.ts";
 export const STAGES = {
   /** No new server is available yet. */
   Starting: { isCarried: true, isRejected: false },
+  /** The fleet keeps one save, and an old server is in use. */
+  Waiting: { isCarried: false, isRejected: false },
   Canary: { isCarried: true, isRejected: false },
   /** The rolling update. */
   Replacing: { isCarried: false, isRejected: false },
@@ -39,6 +42,8 @@ export type Stage = keyof typeof STAGES;
 export interface StageSnapshot extends Revisions {
   readonly fleet: Fleet;
   readonly health: Health;
+  /** Undefined unless the fleet keeps one save. */
+  readonly games?: Games | undefined;
   /** The servers that the current revision needs, and how many of them have been available. */
   readonly needed: number;
   readonly up: number;
@@ -56,15 +61,23 @@ export function decideStage(snapshot: StageSnapshot): Stage {
   if (fallback && trouble) return !wantsOldServers && hasOnlyStragglers(snapshot) ? "Straggling" : "Stalled";
   if (isInCanary(rollout)) return "Canary";
   if (fleet.spec.paused && (wantsOldServers || !current)) return trouble ? "Stalled" : "Paused";
+  if (waitsForOldServer(snapshot)) return "Waiting";
   if (fallback && !rollout.started && wantsServers && !rollout.fromZero) return "Starting";
   if (fallback && shortage && wantsOldServers) return "WaitingForRoom";
 
   const hasOldIdle = old.some(({ spec, replicas, busy }) => spec > busy || replicas > busy);
-  // Once a revision has served, scaling does not reopen its rollout.
-  const wasComplete = rollout.phase === "Complete" && rollout.stableRevision !== undefined;
-  if (!current || hasOldIdle || (up < needed && !wasComplete)) return trouble ? "Stalled" : "Replacing";
+  if (!current || hasOldIdle || (up < needed && !wasComplete(snapshot))) return trouble ? "Stalled" : "Replacing";
   if (fallback ? probationPassed : up > 0) return "Complete";
   return fallback && wantsServers ? "Verifying" : "Untried";
+}
+
+/** Once a revision has served, scaling does not reopen its rollout. One that has only waited has not served. */
+const wasComplete = ({ fallback, rollout }: StageSnapshot): boolean =>
+  rollout.phase === "Complete" && rollout.stableRevision !== undefined && !(fallback && rollout.alone);
+
+function waitsForOldServer({ fleet: { spec }, current, old, rollout, health, games }: StageSnapshot): boolean {
+  if (!rollout.alone || !games || !spec.replicas || spec.paused || health.trouble) return false;
+  return !games.inUse.has(current) && old.some((set) => games.inUse.has(set));
 }
 
 /** True if no server fails, and fewer than half of the idle ones hang. A canary keeps its share regardless. */
@@ -87,12 +100,18 @@ export type Sizing =
   | { readonly mode: "Recreate" }
   /** `keepsOne`: the current set keeps one server even if matches fill the fleet. */
   | { readonly mode: "Roll"; readonly keepsOne: boolean }
+  /** One game runs at a time: the carrier's, if there is one. */
+  | { readonly mode: "Alone"; readonly games: Games; readonly carrier: GameServerSet | undefined }
   | CarriedSizing;
 
 /** `rejected` are the old sets that are a last resort for new players. */
 export function decideSizing(stage: Stage, snapshot: StageSnapshot, rejected: readonly GameServerSet[]): Sizing {
-  const { fleet, current, fallback, rollout, health } = snapshot;
+  const { fleet, current, fallback, rollout, health, games } = snapshot;
   const { isCarried, isRejected } = STAGES[stage];
+  if (games && rollout.alone) {
+    const isHeld = fleet.spec.paused && !current?.spec.replicas;
+    return { mode: "Alone", games, carrier: isRejected || isHeld ? fallback : undefined };
+  }
   // Rejected servers in use may have free rooms, so players need another server even if those fill the fleet.
   const hasRejectedInUse = [...rejected, isRejected ? current : undefined].some((set) => replicaCounts(set).busy > 0);
   const carrier = isCarried ? carrierOf(snapshot) : undefined;
@@ -128,6 +147,10 @@ export function describeStage(stage: Stage, snapshot: StageSnapshot): RolloutSta
   if (change === "Held") return PAUSED;
   if (stage === "Complete" || stage === "Untried")
     return { phase: "Complete", reason: "Complete", message: `revision ${revision} is rolled out` };
+  if (stage === "Waiting") {
+    const message = `revision ${revision} waits until the old server is no longer in use, so that it loads the latest save`;
+    return { phase: "Complete", reason: SERVER_IN_USE, message };
+  }
   if (health.trouble) return blocked(health.trouble);
   if (fleet.spec.paused) return PAUSED;
   if (stage === "Canary") return describeCanary(fleet, rollout);

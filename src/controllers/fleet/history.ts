@@ -8,9 +8,9 @@ import { isForbidden, isInvalid, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
+import { buildDigestOf, surplusRevisions } from "#rules/fleet/restarts.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
-  MAX_REVISIONS,
   RELEASED_AT_ANNOTATION,
   type Revision,
   revisionSelector,
@@ -102,9 +102,12 @@ async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "e
     if (current) await record(revision, current, unchanged);
   }
 
-  const expendable = history().filter(({ number }) => number !== revision && number !== stableRevision);
-  for (const { name } of expendable.slice(0, Math.max(0, history().length - MAX_REVISIONS)))
-    await unlessNotFound(client.delete(CONTROLLER_REVISIONS, namespace, name));
+  const surplus = surplusRevisions(history(), ({ number, template, outcome }) => ({
+    build: buildDigestOf(template),
+    isStable: outcome === "Stable",
+    isNeeded: number === revision || number === stableRevision,
+  }));
+  for (const { name } of surplus) await unlessNotFound(client.delete(CONTROLLER_REVISIONS, namespace, name));
 }
 
 /** An update of a revision is accepted only in the encoding in which it was created. */

@@ -23,6 +23,8 @@ export interface ModelOptions {
   readonly type: "RollingUpdate" | "Recreate";
   readonly scheduling: "Packed" | "Distributed";
   readonly fix: boolean;
+  /** The feature gate RollingUpdateSurge. */
+  readonly surges?: boolean;
 }
 
 type GameAction = "allocate" | "reserve" | "end" | "fail" | "return";
@@ -40,12 +42,14 @@ export class ModelFleet {
   /** Writes of both controllers. */
   writes = 0;
   readonly #fix: boolean;
+  readonly #surges: boolean;
   #fleet: Fleet;
   #sets: readonly GameServerSet[] = [];
   readonly #servers = new Map<string, readonly GameServer[]>();
   #named = 0;
 
-  constructor({ replicas, maxSurge, maxUnavailable, type, scheduling, fix }: ModelOptions) {
+  constructor({ replicas, maxSurge, maxUnavailable, type, scheduling, fix, surges = false }: ModelOptions) {
+    this.#surges = surges && type === "RollingUpdate";
     this.#fix = fix;
     const strategy = { type, ...(type === "RollingUpdate" && { rollingUpdate: { maxSurge, maxUnavailable } }) };
     this.#fleet = buildFleet(replicas, { spec: { strategy, scheduling, template: template(0) } });
@@ -102,7 +106,8 @@ export class ModelFleet {
     const fleet = this.#fleet;
     // The model has no clock: without an observation, servers have no probation.
     const revisions = decideRevision(fleet, this.#sets, 0);
-    const plan = decideRollout({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
+    const surges = this.#surges;
+    const plan = decideRollout({ fleet, revisions, observation: undefined, isAutoscaled: false, surges, now: 0 });
     const { current, old } = plan;
     const { sizes, remove } = decideSets(fleet, plan, this.#fix);
     this.#check(current, old, sizes);
@@ -196,7 +201,7 @@ export class ModelFleet {
       if (set.spec.replicas > (this.#fix ? 0 : servers.length)) return `${set.metadata.name} wants servers`;
       busy += servers.length;
     }
-    const wanted = Math.max(0, desired - busy);
+    const wanted = Math.max(0, Math.min(desired, (this.#surges ? this.maxLiving : desired) - busy));
     const servers = this.#of(current.metadata.name);
     const used = servers.filter((server) => !isDeletable(server)).length;
     // When old matches fill the fleet, the set may keep asking for one server that is in use.

@@ -3,12 +3,12 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
 import { controllerReference } from "#api/meta/object.ts";
+import { restartPatch } from "./restarts.ts";
 import {
   pendingRequest,
   previousRevision,
   type RolloutRequest,
   requestPatch,
-  restartPatch,
   revisionSelector,
   revisionsOf,
   revisionWith,

@@ -8,7 +8,7 @@ import type { ControllerRevision } from "#api/core/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { isJsonObject, type JsonObject, stringifyJson, valueAt } from "#api/meta/json.ts";
 import { isControlledBy } from "#api/meta/object.ts";
-import { timeText } from "#api/meta/time.ts";
+import { buildDigestOf, digestOf, recordedBuildOf } from "./restarts.ts";
 import { safeguardsOf } from "./safeguards.ts";
 
 /** On a Fleet, and copied to its current revision: why the template changed. */
@@ -17,11 +17,9 @@ export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
 export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
 /** On a Fleet: the latest request to promote or abort. The controller never removes it. */
 export const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
-/** On a Fleet's template, as `kubectl rollout restart` sets it on a Deployment's. */
-export const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
 
-/** How many revisions a fleet's history keeps. */
-export const MAX_REVISIONS = 10;
+/** The reason of a rollout that is `Complete`, but starts no server until the fleet's only one is no longer in use. */
+export const SERVER_IN_USE = "ServerInUse";
 
 /** One template in a fleet's history. */
 export interface Revision {
@@ -146,13 +144,32 @@ export const revisionWith = (revisions: readonly Revision[], template: FleetSpec
 export const hasOnlyFailed = ({ matches }: { readonly matches?: RevisionMatches | undefined }): boolean =>
   matches?.completed === 0 && matches.failed > 0;
 
+/** False for an undo. */
+function isUnfinishedRelease({ spec, status }: Fleet): boolean {
+  const { phase, restoredRevision, templateHash: seen, earlierRevisions } = status?.rollout ?? {};
+  if (seen === templateHash(spec.template)) return phase !== "Complete" && restoredRevision === undefined;
+  const digest = digestOf(spec.template);
+  return !earlierRevisions?.some(({ templateDigest }) => templateDigest === digest);
+}
+
 /**
  * Where an undo goes by default: to the newest stable revision with another template. One whose matches have only failed
  * comes after the other stable ones. If there is none, it goes to the one that is most likely to work, but never to one
- * that was blocked, was aborted or failed.
+ * that was blocked, was aborted or failed. It skips the revisions that differ from the fleet's only by a restart.
+ *
+ * @param runsInPlace a restart may have released other files, so nothing is skipped. The same goes for an unfinished restart.
  */
-export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
-  const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
+export function previousRevision(
+  fleet: Fleet,
+  revisions: readonly Revision[],
+  runsInPlace: boolean = false,
+): Revision | undefined {
+  const build = buildDigestOf(fleet.spec.template);
+  const isOtherBuild = ({ template }: Revision): boolean => buildDigestOf(template) !== build;
+  const earlier = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
+  const last = earlier.at(-1);
+  const isRestarting = last !== undefined && !isOtherBuild(last) && isUnfinishedRelease(fleet);
+  const others = runsInPlace || isRestarting ? earlier : earlier.filter(isOtherBuild);
   const sound = others.filter((each) => !hasOnlyFailed(each));
   const newest = (wanted?: RevisionOutcome, among = sound) => among.findLast(({ outcome }) => outcome === wanted);
   const wasStable = ({ number }: Revision) =>
@@ -167,20 +184,23 @@ export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): 
  *
  * @param forMatches the set's servers do start, so a revision that has lost all of its matches is no better.
  */
-export function canUndo({ status }: Fleet, set: string | undefined, forMatches = false): boolean {
-  const { gameServerSet, revision = 0, earlierRevisions, restoredRevision } = status?.rollout ?? {};
+export function canUndo(fleet: Fleet, set: string | undefined, forMatches = false): boolean {
+  const { gameServerSet, revision = 0, earlierRevisions, restoredRevision, phase } = fleet.status?.rollout ?? {};
   if (set === undefined || set !== gameServerSet) return false;
   // Stadion 0.2 stored no outcomes.
   if (!earlierRevisions) return revision > 1;
   // After an undo, the current template is among the earlier revisions too.
   const others = earlierRevisions.filter((each) => each.revision !== restoredRevision && each.gameServerSet !== set);
-  return others.some((each) => each.outcome === "Stable" && !(forMatches && hasOnlyFailed(each)));
+  const skipped = phase === "Complete" ? buildDigestOf(fleet.spec.template) : "";
+  return others.some(
+    (each) => each.outcome === "Stable" && recordedBuildOf(each) !== skipped && !(forMatches && hasOnlyFailed(each)),
+  );
 }
 
-/** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */
-export const restartPatch = (now: number): JsonObject => ({
-  spec: { template: { metadata: { annotations: { [RESTARTED_AT_ANNOTATION]: timeText(now) } } } },
-});
+/** True if the current revision has failed in a fleet that keeps one save, and is not tried again beside the stable one. */
+export function hasGivenUp(fleet: Fleet): boolean {
+  return !!fleet.status?.rollout?.alone && rolloutState(fleet).phase === "Blocked" && !!fallbackRevision(fleet);
+}
 
 /** `promote` ends the current canary step, and `promote-full` all of them. Both override an abort. */
 export type RolloutRequest = "promote" | "promote-full" | "abort";
@@ -256,17 +276,3 @@ export function hasTemplateOf({ spec, status }: Fleet, set: GameServerSet): bool
   const { gameServerSet, templateHash: hash } = status?.rollout ?? {};
   return gameServerSet !== undefined && gameServerSet === set.metadata.name && hash === templateHash(spec.template);
 }
-
-function withSortedKeys(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withSortedKeys);
-  if (!isJsonObject(value)) return value;
-  const keys = Object.keys(value).toSorted();
-  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
-}
-
-/** Unlike `templateHash`, it is the same for a template that another tool has written. */
-export const digestOf = (template: FleetSpec["template"]): string =>
-  createHash("sha256")
-    .update(stringifyJson(withSortedKeys(template)))
-    .digest("hex")
-    .slice(0, 10);

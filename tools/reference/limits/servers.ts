@@ -23,7 +23,7 @@ import * as partial from "#net/grpc/partial-message.ts";
 import * as rest from "#net/grpc/rest.ts";
 import * as session from "#net/grpc/session-options.ts";
 import * as webSocket from "#net/grpc/web-socket.ts";
-import * as rollout from "#rules/fleet/rollout.ts";
+import * as restarts from "#rules/fleet/restarts.ts";
 import * as logOutput from "#runtime/log-output.ts";
 import * as calls from "#sdkserver/node/call-limits.ts";
 import * as endpoints from "#sdkserver/node/endpoints.ts";
@@ -45,7 +45,7 @@ export const SERVER_LIMITS: LimitTables = {
     ["Launch parameters", count(launch.MAX_PARAMETERS)],
     ["A parameter's name", `${count(launch.MAX_PARAMETER_NAME_LENGTH)} characters`],
     ["A parameter's value", `${size(launch.MAX_PARAMETER_BYTES)} of UTF-8`],
-    ["Revisions in a fleet's history", `The last ${count(rollout.MAX_REVISIONS)}`],
+    ["Revisions in a fleet's history", `The last ${count(restarts.MAX_REVISIONS)}`],
   ],
   sdk: [
     [

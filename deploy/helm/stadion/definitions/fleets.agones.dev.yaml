@@ -5033,6 +5033,9 @@ spec:
                     fromZero:
                       type: boolean
                       description: The fleet is at zero replicas, or is reopening without the stable revision's servers.
+                    alone:
+                      type: boolean
+                      description: The fleet keeps one save, so no revision starts while the game of another is running.
                     makingRoom:
                       type: object
                       required:
@@ -5209,7 +5212,10 @@ spec:
                           templateDigest:
                             type: string
                             description: Identifies its template, whatever the order of its fields.
-                      description: The outcomes of up to ten earlier revisions, oldest first.
+                          buildDigest:
+                            type: string
+                            description: Identifies its template without the time of a restart. Absent if that equals templateDigest.
+                      description: The outcomes of the earlier revisions in the history, oldest first.
                   description: The state of the latest rollout. A Stadion extension.
               description: The observed state.
       subresources:

@@ -91,6 +91,7 @@ const EarlierRevision = Type.Object({
   matches: Type.Optional(RevisionMatches),
   gameServerSet: text("Its GameServerSet, which may have been deleted."),
   templateDigest: text("Identifies its template, whatever the order of its fields."),
+  buildDigest: text("Identifies its template without the time of a restart. Absent if that equals templateDigest."),
 });
 export type EarlierRevision = Readonly<Static<typeof EarlierRevision>>;
 export type RevisionOutcome = NonNullable<EarlierRevision["outcome"]>;
@@ -115,6 +116,7 @@ export const RolloutStatus = Type.Object(
     probationPassed: flag("That revision has passed its probation. Absent while there is no other to fall back on."),
     matches: Type.Optional(RevisionMatches),
     fromZero: flag("The fleet is at zero replicas, or is reopening without the stable revision's servers."),
+    alone: flag("The fleet keeps one save, so no revision starts while the game of another is running."),
     makingRoom: Type.Optional(
       Type.Object(
         {
@@ -144,7 +146,7 @@ export const RolloutStatus = Type.Object(
     ),
     canary: Type.Optional(CanaryStatus),
     earlierRevisions: Type.Optional(
-      ArrayOf(EarlierRevision, { description: "The outcomes of up to ten earlier revisions, oldest first." }),
+      ArrayOf(EarlierRevision, { description: "The outcomes of the earlier revisions in the history, oldest first." }),
     ),
   },
   { description: "The state of the latest rollout. A Stadion extension." },
