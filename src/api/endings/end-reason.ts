@@ -40,7 +40,7 @@ export const END_REASONS = {
   LaunchFailed: reason("Failed", "The game that the allocation started ended before it had loaded"),
   NodeLost: reason("Disrupted", "The node shut down, stopped responding or was replaced"),
   ClusterStopped: reason("Disrupted", "The local cluster was stopped"),
-  Drained: reason("Disrupted", "The Pod was removed through the eviction API"),
+  Drained: reason("Disrupted", "A drain ended the server, or evicted its Pod"),
   Preempted: reason("Disrupted", "The Pod was preempted by one with a higher priority"),
   PodDeleted: reason("Disrupted", "The Pod was deleted"),
   ScaledDown: reason("Cancelled", "The server was idle when its set was scaled down"),

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import { timeText } from "#api/meta/time.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
@@ -66,6 +67,28 @@ test("a timeout reports the remaining matches, and a second drain cannot postpon
   const deadline = timeText(Number(first?.taints?.[1]?.value) * 1000);
   expect((await run("drain host --deadline 1h --timeout 1ms")).out).toContain(`finish by ${deadline}. To postpone`);
   expect(await spec()).toEqual(first);
+});
+
+test("--end-matches ends the node's matches at the deadline, and no other server", async () => {
+  const { start, run, client, add } = await withNode();
+  await Promise.all([
+    add("match", "Allocated"),
+    add("held", "Reserved"),
+    add("idle", "Ready"),
+    add("far", "Allocated", "other"),
+  ]);
+  const reasons = async () =>
+    (await client.list(GAMESERVERS)).items.map(
+      (each) => `${each.metadata.name} ${storedEndReason(each) ?? each.status?.state}`,
+    );
+  for (const flags of ["", " --deadline 2s --timeout 1s"])
+    expect((await run(`drain --end-matches${flags}`)).code).toBe(2);
+  expect((await client.get(NODES, "", "host")).spec?.unschedulable).toBeUndefined();
+
+  const started = clock.monotonic();
+  start("drain --deadline 500ms --timeout 500ms --end-matches");
+  await expect.poll(reasons).toEqual(["far Allocated", "held Drained", "idle Ready", "match Drained"]);
+  expect(clock.monotonic() - started).toBeGreaterThanOrEqual(500);
 });
 
 test("drain names the Ready servers with counted players, and waits for them as for a match", async () => {

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import { NODES } from "#api/core/resources.ts";
+import { formatDuration } from "#api/meta/duration.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -18,6 +19,7 @@ interface DrainOptions {
   /** Milliseconds, as is `timeout`. */
   readonly deadline?: number;
   readonly timeout?: number;
+  readonly endMatches?: boolean;
   readonly undo?: boolean;
 }
 
@@ -37,12 +39,21 @@ export function addDrain(program: Command, session: Session): void {
       durationMs,
     )
     .option(
+      "--end-matches",
+      "end the matches that remain at the --deadline; their games get their grace period to save",
+    )
+    .option(
       "--timeout <duration>",
       "how long to wait for matches, such as 90 (seconds) or 10m; no limit by default",
       durationMs,
     )
     .addOption(
-      new Option("--undo", "return the node to service").conflicts(["refuseAllocations", "deadline", "timeout"]),
+      new Option("--undo", "return the node to service").conflicts([
+        "refuseAllocations",
+        "deadline",
+        "endMatches",
+        "timeout",
+      ]),
     )
     .addOption(session.outputOption(["table", "json", "yaml"]))
     .addHelpText(
@@ -50,10 +61,11 @@ export function addDrain(program: Command, session: Session): void {
       `
 Examples:
   npx stadion drain --deadline 15m --timeout 15m
+  npx stadion drain --deadline 15m --end-matches
   npx stadion drain --undo
   npx stadion --context production drain node-7
 
-No match is ended and no Pod is evicted. The node stays out of service until --undo, even after Ctrl-C or a reboot.
+Without --end-matches, no match is ended. No Pod is evicted. The node stays out of service until --undo, even after Ctrl-C or a reboot.
 Games that are still saving then get their grace period plus 30 seconds, even after --timeout.
 Exit codes: 0 drained; 5 timed out.`,
     )
@@ -65,6 +77,12 @@ async function drain(session: Session, word: string | undefined, options: DrainO
   const { output, deadline } = options;
   if (word === undefined && kubernetes) throw new StadionError("Usage", "specify the node to drain");
   if (deadline === 0) throw new StadionError("Usage", "--deadline must be greater than 0");
+  if (options.endMatches && deadline === undefined) throw new StadionError("Usage", "--end-matches needs --deadline");
+  if (options.endMatches && deadline && options.timeout && options.timeout < deadline)
+    throw new StadionError(
+      "Usage",
+      `with --end-matches, --timeout must be at least the --deadline of ${formatDuration(deadline)}, but is ${formatDuration(options.timeout)}`,
+    );
   await using connection = session.connect();
   const { client, transport } = connection;
   const name = word === undefined ? await onlyNode(client) : withoutKind(word, ["node", "nodes", "no"]);
@@ -80,6 +98,7 @@ async function drain(session: Session, word: string | undefined, options: DrainO
   // A single host has no other node, so its last resort would keep starting matches.
   const refuses = !kubernetes || !!options.refuseAllocations || deadline !== undefined;
   const wanted = deadline && clock.now() + deadline;
+  const ending = options.endMatches && deadline ? { client, at: clock.monotonic() + deadline } : undefined;
   const inEffect = nodeDeparture(await cordon(client, name, refuses ? { deadline: wanted } : undefined))?.deadline;
   say(
     `Node ${name} is cordoned${refuses ? " and refuses allocations" : ""}. To undo: ${commandPrefix} drain ${name} --undo`,
@@ -93,7 +112,11 @@ async function drain(session: Session, word: string | undefined, options: DrainO
   const clusterTime = () => readClusterTime(transport);
   using reads = cancellingClient(transport, interrupted);
   // Closing the output must not look like a finished drain, so only Ctrl-C ends the wait.
-  await followDrain({ client: reads.client, terminal, clock, clusterTime, signal: interrupted, say }, name, options);
+  await followDrain(
+    { client: reads.client, terminal, clock, clusterTime, signal: interrupted, say, ending },
+    name,
+    options,
+  );
 }
 
 async function onlyNode(client: Reader): Promise<string> {

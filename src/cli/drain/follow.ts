@@ -7,7 +7,8 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { isRejected, unlessNotFound } from "#api/meta/status.ts";
-import type { Reader } from "#kube/client.ts";
+import type { Client, Reader } from "#kube/client.ts";
+import { endMatches } from "#operations/end-matches.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
 import { secondsLeft } from "#operations/player-waits.ts";
@@ -29,6 +30,8 @@ interface Context extends ExitContext {
   readonly client: Reader;
   /** Prints progress. */
   readonly say: (line: string) => void;
+  /** Set if the matches that remain at this monotonic time are ended. */
+  readonly ending?: { readonly client: Pick<Client, "update">; readonly at: number } | undefined;
 }
 
 type Listed = {
@@ -90,7 +93,7 @@ export async function followDrain(
 
 /** Resolves once the node is drained, or at the monotonic time `endsAt`. */
 async function awaitMatches(context: Context, node: string, servers: ServersOfNode, endsAt: number): Promise<Snapshot> {
-  const { clock, signal, say } = context;
+  const { clock, signal, say, ending } = context;
   const outage = new Outage(context);
   let [printed, wasDrained] = ["", false];
   for (;;) {
@@ -99,6 +102,10 @@ async function awaitMatches(context: Context, node: string, servers: ServersOfNo
     try {
       snapshot = await readSnapshot(context, node, servers);
       outage.over();
+      if (ending && clock.monotonic() >= ending.at && snapshot.report.matches.length > 0) {
+        await endMatches(ending.client, snapshot.servers.filter(hasMatch), context);
+        continue;
+      }
     } catch (error) {
       await outage.waitToRetry(error);
       continue;
@@ -116,7 +123,11 @@ async function awaitMatches(context: Context, node: string, servers: ServersOfNo
     if (!report.drained && state !== printed) say(describe(report));
     printed = state;
     if (ends) return snapshot;
-    await clock.sleep(report.drained ? POLL_MS : Math.min(servers.pollMs, left), signal);
+    const untilEnding = (ending?.at ?? 0) - clock.monotonic();
+    await clock.sleep(
+      report.drained ? POLL_MS : Math.min(servers.pollMs, left, untilEnding > 0 ? untilEnding : left),
+      signal,
+    );
   }
 }
 
@@ -156,8 +167,8 @@ async function readSnapshot({ client, clock }: Context, name: string, servers: S
   const departure = node && nodeDeparture(node);
   if (node && !departure) throw new StadionError("Refused", `node ${name} was returned to service during the drain`);
   const live = all.filter((server) => !isBeingDeleted(server) && !isTerminal(server));
-  const matches = live
-    .filter((server) => !isDeletable(server))
+  const matches = all
+    .filter(hasMatch)
     .map((server) => {
       const since = readMatch(server).startedAt;
       const isKnown = server.status?.state === "Allocated" && since !== undefined;
@@ -192,6 +203,9 @@ async function readSnapshot({ client, clock }: Context, name: string, servers: S
     servers: all,
   };
 }
+
+const hasMatch = (server: GameServer): boolean =>
+  !isBeingDeleted(server) && !isTerminal(server) && !isDeletable(server);
 
 const listed = ({ metadata: { namespace = "", name = "", labels }, status }: GameServer): Listed => ({
   namespace,
