@@ -172,7 +172,7 @@ function unwritable(path: string, cause: unknown): StadionError {
 }
 
 /** The lock is a listening socket, so it is released even if the supervisor is killed. */
-async function takeLock(path: string): Promise<Server> {
+export async function takeLock(path: string): Promise<Server> {
   const socketPath = supervisorSocket(path);
   // A probe may disconnect before it has read the pid.
   const server = createServer(

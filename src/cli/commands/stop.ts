@@ -83,11 +83,12 @@ const follow = <T>(session: Session, { now }: StopOptions, stopping: Promise<T>)
 
 /** For an agent that has been asked to stop its game servers. */
 async function awaitAgent(session: Session, options: StopOptions, pid: number): Promise<void> {
-  const exited = async (): Promise<void> => {
-    while (isRunning(pid)) await clock.sleep(POLL_MS, session.interrupted);
-  };
-  await follow(session, options, exited());
+  await follow(session, options, exitOf(session, pid));
   session.terminal.out("Stopped.");
+}
+
+async function exitOf({ interrupted }: Session, pid: number): Promise<void> {
+  while (isRunning(pid)) await clock.sleep(POLL_MS, interrupted);
 }
 
 const keptServersHint = ({ commandPrefix }: Session): string =>
@@ -123,14 +124,14 @@ async function stopWithoutSupervisor(session: Session, options: StopOptions): Pr
   if (!options.endServers) return terminal.out(`The cluster is stopped already. ${keptServersHint(session)}`);
   // An agent that started while the control plane was down has not loaded its games.
   const isManaged = running && (games === 0 || (await agent.containers()).some(({ pid }) => pid !== undefined));
-  if (!isManaged)
-    throw new StadionError(
-      "Refused",
-      "no node agent manages the remaining game servers: start the cluster, which adopts them, and then repeat this command",
-    );
   const servers =
     games === 1 ? "1 game server, which may have a match" : `${games} game servers, which may have matches`;
-  if (games > 0) await confirmStop(session, options, `this stops ${servers}.`);
-  await agent.stop("none");
-  await awaitAgent(session, options, running.pid);
+  const unmanaged = " No node agent manages them, so each gets SIGTERM, and no hook runs.";
+  if (games > 0) await confirmStop(session, options, `this stops ${servers}.${isManaged ? "" : unmanaged}`);
+  if (running) await agent.stop(isManaged ? "none" : "servers");
+  if (running && isManaged) return awaitAgent(session, options, running.pid);
+  if (running) await exitOf(session, running.pid);
+  const { stopOrphans } = await import("#local/stop-orphans.ts");
+  await stopOrphans(folder, !!options.now, clock);
+  terminal.out("Stopped.");
 }

@@ -5,8 +5,7 @@ import { SIDECAR_NAME } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { createNodeAgent } from "#cluster/node/agent.ts";
 import { createAgentClient } from "#cluster/node/agent-client.ts";
-import { createLinuxProcessHost } from "#cluster/node/process/linux-process-host.ts";
-import { createPortableProcessHost } from "#cluster/node/process/portable-process-host.ts";
+import { createProcessHost } from "#cluster/node/process/create-process-host.ts";
 import { createClient } from "#kube/api-client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
@@ -111,7 +110,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     socketPath,
     images,
     handlers: new Map([[SIDECAR_NAME, withRequestedPorts(sdkServers.start, recorder)]]),
-    host: process.platform === "linux" ? createLinuxProcessHost({ clock, log }) : createPortableProcessHost({ clock }),
+    host: createProcessHost({ clock, log }),
     clock,
     log,
     version: installation.version,

@@ -9,6 +9,15 @@ import type { PodWorker } from "./pod-worker.ts";
 
 export type Leftover = Pick<HostProcess, "runFile" | "stop" | "kill" | "ended">;
 
+/** Asks a process to stop, and kills it after the grace period. */
+export async function stopWithin(leftover: Leftover, graceMs: number, clock: Clock): Promise<void> {
+  if (graceMs > 0) leftover.stop({ graceMs });
+  else leftover.kill();
+  const cancel = clock.after(graceMs, () => leftover.kill());
+  await leftover.ended;
+  cancel();
+}
+
 export class PodWorkers {
   readonly #create: (pod: Pod, gone: () => void) => PodWorker;
   readonly #workers = new Map<string, PodWorker>();
@@ -84,11 +93,7 @@ export class PodWorkers {
 
   async #stopLeftover(leftover: Leftover, graceMs: number, clock: Clock): Promise<void> {
     this.#leftovers.set(leftover, clock.now() + graceMs);
-    if (graceMs > 0) leftover.stop({ graceMs });
-    else leftover.kill();
-    const cancel = clock.after(graceMs, () => leftover.kill());
-    await leftover.ended;
-    cancel();
+    await stopWithin(leftover, graceMs, clock);
     this.#leftovers.delete(leftover);
   }
 
