@@ -13,7 +13,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Reviewer } from "#controllers/fleetautoscaler/evaluate.ts";
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
-import { plugin } from "#controllers/fleetautoscaler/testing/plugin-fixture.ts";
+import { plugin } from "#plugins/testing/plugin-fixture.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { withFleet } from "./arena.ts";

@@ -9,7 +9,7 @@ import { sdkServerBuilds } from "./sdk-server.ts";
 export function programs(root: string): Record<string, string> {
   const files = [
     ...globSync("src/bin/*.ts", { cwd: root, exclude: ["**/*.test.ts"] }),
-    "src/controllers/fleetautoscaler/wasm-worker.ts",
+    "src/plugins/wasm-worker.ts",
     "src/cluster/store/sqlite-worker.ts",
     "src/cluster/node/process/portable-keeper.ts",
     "src/library/host-process.ts",

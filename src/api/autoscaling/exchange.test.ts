@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { WebhookUrlError, webhookUrl } from "#controllers/fleetautoscaler/policy-server.ts";
-import { checkWasmHash, WasmHashError, wasmHash } from "#controllers/fleetautoscaler/wasm-plugin.ts";
+import { checkWasmHash, WasmHashError, wasmHash } from "#plugins/download-module.ts";
+import { WebhookUrlError, webhookUrl } from "#plugins/policy-server.ts";
 import { featureGates } from "../agones/feature-gates.ts";
 import { fleet } from "../agones/testing/gameserver-fixture.ts";
 import { titled } from "../meta/testing/contract-case.ts";

@@ -1,11 +1,11 @@
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { UrlConfiguration, WasmPolicy } from "#api/autoscaling/policy.ts";
+import type { ResolveService } from "#plugins/policy-server.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Recommendation } from "./decide-behavior.ts";
 import type { Evaluation } from "./decide-status.ts";
 import type { Asking, Reviewer, Reviewers } from "./evaluate.ts";
-import type { ResolveService } from "./policy-server.ts";
 import { openWasmPlugin } from "./wasm-plugin.ts";
 import { openWebhook } from "./webhook.ts";
 

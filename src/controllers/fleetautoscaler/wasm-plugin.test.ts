@@ -5,11 +5,12 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { WasmPolicy } from "#api/autoscaling/policy.ts";
 import { reviewOf } from "#api/autoscaling/review.ts";
+import { wasmHash } from "#plugins/download-module.ts";
+import { plugin, wasiPlugin } from "#plugins/testing/plugin-fixture.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { buildFleet } from "../testing/fixtures.ts";
-import { plugin, wasiPlugin } from "./testing/plugin-fixture.ts";
-import { openWasmPlugin, wasmHash } from "./wasm-plugin.ts";
+import { openWasmPlugin } from "./wasm-plugin.ts";
 
 const review = reviewOf(buildFleet(3), "review-1", featureGates());
 const never = new AbortController().signal;

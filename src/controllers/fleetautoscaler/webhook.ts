@@ -1,9 +1,9 @@
 import type { UrlConfiguration } from "#api/autoscaling/policy.ts";
 import { type FleetAutoscaleResponse, ReviewError, responseOf } from "#api/autoscaling/review.ts";
 import { type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { PolicyServer, type ResolveService } from "#plugins/policy-server.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Reviewer } from "./evaluate.ts";
-import { PolicyServer, type ResolveService } from "./policy-server.ts";
 
 /** Far larger than any normal response. */
 export const MAX_RESPONSE_BYTES = 1024 * 1024;

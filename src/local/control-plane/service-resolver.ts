@@ -3,8 +3,8 @@ import { isPodHealthy } from "#api/core/disruption-budget.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS, SERVICES } from "#api/core/resources.ts";
 import type { IntOrString } from "#api/meta/int-or-string.ts";
-import type { ResolveService } from "#controllers/fleetautoscaler/policy-server.ts";
 import type { Reader } from "#kube/client.ts";
+import type { ResolveService } from "#plugins/policy-server.ts";
 
 export function localServiceResolver(client: Pick<Reader, "get" | "list">): ResolveService {
   return async (namespace, name, port) => {

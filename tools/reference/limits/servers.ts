@@ -9,8 +9,6 @@ import * as cron from "#api/autoscaling/cron.ts";
 import * as retention from "#controllers/endings/decide-retention.ts";
 import * as stops from "#controllers/endings/failed-stops.ts";
 import * as keeper from "#controllers/endings/record-keeper.ts";
-import * as extism from "#controllers/fleetautoscaler/extism-host.ts";
-import * as policyServer from "#controllers/fleetautoscaler/policy-server.ts";
 import * as wasm from "#controllers/fleetautoscaler/wasm-plugin.ts";
 import * as webhook from "#controllers/fleetautoscaler/webhook.ts";
 import * as ending from "#kube/caches/endings/describe-ending.ts";
@@ -23,6 +21,9 @@ import * as partial from "#net/grpc/partial-message.ts";
 import * as rest from "#net/grpc/rest.ts";
 import * as session from "#net/grpc/session-options.ts";
 import * as webSocket from "#net/grpc/web-socket.ts";
+import * as download from "#plugins/download-module.ts";
+import * as extism from "#plugins/extism-host.ts";
+import * as policyServer from "#plugins/policy-server.ts";
 import * as restarts from "#rules/fleet/restarts.ts";
 import * as logOutput from "#runtime/log-output.ts";
 import * as calls from "#sdkserver/node/call-limits.ts";
@@ -66,7 +67,7 @@ export const SERVER_LIMITS: LimitTables = {
     ["Webhook response", `${size(webhook.MAX_RESPONSE_BYTES)}, ${time(policyServer.TIMEOUT_MS)}, no redirects`],
     [
       "Wasm download",
-      `${size(wasm.MAX_MODULE_BYTES)}, ${time(policyServer.TIMEOUT_MS)}, ${count(policyServer.MAX_REDIRECTS)} redirects`,
+      `${size(download.MAX_MODULE_BYTES)}, ${time(policyServer.TIMEOUT_MS)}, ${count(policyServer.MAX_REDIRECTS)} redirects`,
     ],
     [
       "Wasm call",

@@ -1,4 +1,5 @@
 /** A minimal WebAssembly assembler for plug-in tests. */
+import { unsigned } from "../limit-memory.ts";
 
 export type ValueType = "i32" | "i64";
 export type Code = readonly (number | Code)[];
@@ -19,11 +20,6 @@ export interface AssembledImport {
 }
 
 const types: Readonly<Record<ValueType, number>> = { i32: 0x7f, i64: 0x7e };
-
-/** Unsigned LEB128. */
-function unsigned(value: number): readonly number[] {
-  return value < 128 ? [value] : [(value & 127) | 128, ...unsigned(value >>> 7)];
-}
 
 /** Signed LEB128 of a number that is not negative. */
 function signed(value: number): readonly number[] {
@@ -57,6 +53,7 @@ export const op = {
   less64: [0x54],
   add64: [0x7c],
   toI32: [0xa7],
+  growMemory: [0x40, 0],
   drop: [0x1a],
   unreachable: [0x00],
   when: (code: Code): Code => [0x04, 0x40, code, 0x0b],

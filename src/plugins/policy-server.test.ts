@@ -1,10 +1,10 @@
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
+import { readResponse } from "#controllers/fleetautoscaler/webhook.ts";
 import { listen } from "#net/http/listen.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { PolicyServer } from "./policy-server.ts";
-import { readResponse } from "./webhook.ts";
 
 async function serve(handler: RequestListener): Promise<string> {
   const server = createServer(handler);

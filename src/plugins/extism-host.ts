@@ -21,6 +21,10 @@ export class ExtismHost {
     this.#log = log;
   }
 
+  get memoryBytes(): number {
+    return this.#memory.byteLength;
+  }
+
   /** Calls an export and returns its output. Throws `PluginError` if the plug-in reports an error. Traps propagate. */
   call(run: () => unknown, input: Uint8Array): Uint8Array {
     this.#blocks.clear();
@@ -89,7 +93,7 @@ export class ExtismHost {
   /** Returns 0 when out of memory. */
   #allocate(length: number): number {
     const end = this.#end + length;
-    if (length === 0 || end > MAX_BYTES) return 0;
+    if (length === 0 || end > MAX_BYTES || this.#blocks.size === MAX_BLOCKS) return 0;
     if (end > this.#memory.byteLength) {
       const larger = new Uint8Array(Math.min(MAX_BYTES, Math.max(end, this.#memory.byteLength * 2)));
       larger.set(this.#memory);
@@ -110,14 +114,16 @@ export class ExtismHost {
   }
 
   #text(offset: number): string {
-    return new TextDecoder().decode(this.#memory.subarray(offset, offset + (this.#blocks.get(offset) ?? 0)));
+    const length = Math.min(this.#blocks.get(offset) ?? 0, MAX_TEXT_BYTES);
+    return new TextDecoder().decode(this.#memory.subarray(offset, offset + length));
   }
 
   #setVariable(name: string, offset: number): void {
     this.#variables.delete(name);
     if (offset === 0) return;
     const value = this.#memory.slice(offset, offset + (this.#blocks.get(offset) ?? 0));
-    const held = [...this.#variables.values()].reduce((sum, { byteLength }) => sum + byteLength, value.byteLength);
+    let held = name.length + value.byteLength;
+    for (const [other, { byteLength }] of this.#variables) held += other.length + byteLength;
     if (held > MAX_VARIABLE_BYTES) throw new PluginError(`variables exceed the limit of ${MAX_VARIABLE_BYTES} bytes`);
     this.#variables.set(name, value);
   }
@@ -152,7 +158,10 @@ const FIRST = 8;
 const ALIGNMENT = 8;
 /** The host memory limit per call. */
 export const MAX_BYTES = 64 * 1024 * 1024;
-/** The limit on the total size of variables. */
+const MAX_BLOCKS = 500_000;
+/** A longer name or message is cut. */
+const MAX_TEXT_BYTES = 1024 * 1024;
+/** The limit on the total size of variables, with their names. */
 export const MAX_VARIABLE_BYTES = 1024 * 1024;
 /** The minimum log level. */
 const INFO = 2;
