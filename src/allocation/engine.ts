@@ -22,9 +22,7 @@ import {
   eligibilityOf,
   REACHABLE,
 } from "#rules/gameserver/eligibility.ts";
-import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
-import type { Logger } from "#runtime/logger.ts";
 import { Admission } from "./admit/admission.ts";
 import { fleetsOf, queueDeadline, RETRY_MS } from "./admit/job.ts";
 import { type Call, hasLeft } from "./call.ts";
@@ -50,6 +48,7 @@ import { VersionWeights } from "./select/version-weights.ts";
 import { worldId } from "./select/world-hosts.ts";
 import { AbandonedServers } from "./write/abandoned-servers.ts";
 import { Dispatcher } from "./write/dispatcher.ts";
+import { type CallPlugin, pluginOf, type WasmHostOptions, wasmHost } from "./write/run-plugin.ts";
 import { needsServer, WaitingTickets } from "./write/waiting-tickets.ts";
 import { newWriter } from "./write/write-marks.ts";
 
@@ -64,7 +63,7 @@ export interface Living {
   isLiving(server: GameServer): boolean;
 }
 
-export interface EngineOptions {
+export interface EngineOptions extends WasmHostOptions {
   readonly client: Client;
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready" | "lister">;
   /** The sets whose allocation weight is followed. Without it, all versions are treated alike. */
@@ -77,14 +76,14 @@ export interface EngineOptions {
   readonly gates: FeatureGates;
   /** The largest capacity that a list may be given. Default 1000. */
   readonly maxListItems?: number | undefined;
+  /** Replaces the Wasm host. */
+  readonly callPlugin?: CallPlugin;
   readonly recorder: EventRecorder;
-  readonly clock: Clock;
   /** Other processes allocate too, so each breaks ties differently. By default the server's name decides. */
   readonly replicated?: boolean;
   /** By default every server is assumed to be running. */
   readonly living?: Living | undefined;
   readonly metrics?: EngineMetrics | undefined;
-  readonly log?: Logger;
   /** Also identifies the replica, so replicas must not share a seed. */
   readonly random?: () => number;
 }
@@ -130,6 +129,7 @@ export class AllocationEngine {
       ties,
       random,
       isLiving: (server) => living?.isLiving(server) !== false,
+      callPlugin: options.callPlugin ?? wasmHost(options),
       onWait: (ticket) => this.#countWaiting(ticket),
     });
     this.#options = options;
@@ -288,6 +288,7 @@ export class AllocationEngine {
       accepted: acceptedBy(spec, call.hasAlternative),
       eligibilityOf: this.#context.cache.eligibilityOf,
       world: key ? { id: worldId(namespace, key), ...worldRequest(key, spec, gates, maxListItems) } : undefined,
+      plugin: spec.wasm && !call.dryRun ? pluginOf(spec.wasm) : undefined,
       keys: [],
       calls: 1,
       // The result of an idempotency key is stored after the slot is given back.

@@ -114,6 +114,11 @@ export const noServer = (state: NonNullable<Failure["state"]>, info?: ErrorInfo)
 export const notUpdated = (cause: unknown): Failure =>
   failure("Unknown", NOT_UPDATED, { cause, info: fullAnnotationsInfo(cause) });
 
+export const pluginFailed = (why: string): Failure =>
+  failure("Unknown", `could not apply the Wasm plugin to the selected GameServer: ${why}`, {
+    info: { reason: "PLUGIN_FAILED" },
+  });
+
 /** The request may be sent again. */
 export const overloaded = (what: string, retryAfterSeconds = RETRY_AFTER_SECONDS): Failure =>
   statusFailure("TooManyRequests", OVERLOAD_PREFIX + what, { retryAfterSeconds });

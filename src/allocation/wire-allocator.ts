@@ -22,7 +22,7 @@ export const WEIGHTS_WAIT_MS = 5000;
 /** An allocator with an engine and caches of its own. */
 export function wireAllocator(
   options: PipelineOptions &
-    Pick<EngineOptions, "maxWrites" | "maxListItems"> & {
+    Pick<EngineOptions, "maxWrites" | "maxListItems" | "wasmCacheSize" | "callPlugin"> & {
       readonly cacheMetrics?: CacheMetrics;
       readonly taints?: NodeTaints;
       /** The namespace of the restore marker. Without it, restores are not detected. */
@@ -54,6 +54,8 @@ export function wireAllocator(
     nodeCounts,
     maxWrites,
     maxListItems: options.maxListItems,
+    wasmCacheSize: options.wasmCacheSize,
+    callPlugin: options.callPlugin,
     random,
     gates,
     recorder,

@@ -25,6 +25,7 @@ import {
 } from "#api/allocation/gameserverallocation.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
+import { PLUGIN_NOT_RUN } from "#api/allocation/wasm.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import { attempt } from "#api/meta/attempt.ts";
 import { parseDuration } from "#api/meta/duration.ts";
@@ -86,6 +87,7 @@ async function serve(request: ApiRequest, options: Options, waitsEnd?: AbortSign
   const { query, signal } = request;
   const dryRun = isDryRun(dryRunValues(query));
   const warnings = checkFields(request, countMistakes);
+  if (dryRun && allocation.spec?.wasm) warnings.add(PLUGIN_NOT_RUN);
   const caller = callerOf(request);
   const timing = arrivingNow(clock, timeoutOf(query) || undefined);
   const outcome = await allocate(allocation, newCall(allocation, { timing, signal, waitsEnd, dryRun, caller }, clock));

@@ -3,7 +3,6 @@ import { onTestFinished } from "vitest";
 import type { Call } from "#allocation/call.ts";
 import type { ServeMatches } from "#allocation/matches/service.ts";
 import { type Allocate, allocated, type Outcome, outcomeOfError } from "#allocation/outcome.ts";
-import type { PipelineOptions } from "#allocation/pipeline.ts";
 import {
   type AllocatorService,
   type AllocatorServiceOptions,
@@ -41,7 +40,7 @@ export interface TestCluster {
 /** An API server with these game servers, and an allocator on it. */
 export async function openTestCluster(
   servers: readonly GameServer[],
-  options: Partial<PipelineOptions> = {},
+  options: Partial<Parameters<typeof wireAllocator>[0]> = {},
 ): Promise<TestCluster> {
   const { client, close } = await openTestApi({ clock, random: Math.random });
   onTestFinished(close);

@@ -6,6 +6,7 @@ const MAY_BE_ABSENT = [
   "clients",
   "servers",
   "openShift",
+  "wasmCacheSize",
   "clusterWideSecrets",
   "releaseNamespaceSecrets",
   "minAvailable",

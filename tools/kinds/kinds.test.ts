@@ -65,7 +65,7 @@ describe("a described default matches what an object without the field gets", ()
     Fleet: { spec: { replicas: 0, priorities: [{}], strategy: { canary: {} }, template: { spec: {} } } },
     FleetAutoscaler: { spec: { policy: { wasm: {} } }, status: {} },
     GameServerAllocationPolicy: { spec: {} },
-    GameServerAllocation: { spec: { priorities: [{}] } },
+    GameServerAllocation: { spec: { priorities: [{}], wasm: {} } },
   };
   /** Defaults that apply on reading and are never stored, where absent and empty mean the same. */
   const unstored = new Set([
@@ -74,6 +74,7 @@ describe("a described default matches what an object without the field gets", ()
     "FleetAutoscaler spec.policy.webhook.service.port 8000",
     "FleetAutoscaler spec.policy.schedule.activePeriod.timezone UTC",
     "GameServerAllocation spec.multiClusterSetting.enabled false",
+    "GameServerAllocation spec.wasm.from.url.service.port 8000",
   ]);
   const isProse = (text: string) => /^the |^spec\./.test(text);
 

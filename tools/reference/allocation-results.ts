@@ -7,6 +7,7 @@ import {
   noServer,
   notUpdated,
   overloaded,
+  pluginFailed,
   SHUTTING_DOWN,
   statusFailure,
 } from "#allocation/failure.ts";
@@ -75,7 +76,18 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
     ],
   ],
   CONFIRM_UNSUPPORTED: [["A confirmation's cluster runs Agones or an older Stadion.", unsupported("")]],
-  BAD_POLICY: [["No multi-cluster policy matches, or its Secret or address is unusable.", badPolicy("").failure]],
+  PLUGIN_FAILED: [
+    [
+      "The [Wasm plugin](allocation.md#wasm-plugins) could not be loaded, failed, or made a forbidden change.",
+      pluginFailed(""),
+    ],
+  ],
+  BAD_POLICY: [
+    [
+      "No multi-cluster policy matches, its Secret or address is unusable, or its cluster cannot run the request's Wasm plugin.",
+      badPolicy("").failure,
+    ],
+  ],
   UNAUTHENTICATED: [["The token is missing or invalid.", statusFailure("Unauthorized", "")]],
   PERMISSION_DENIED: [["The caller lacks the namespace or permission.", statusFailure("Forbidden", "")]],
   MATCH_NOT_FOUND: [["A [match call](matches.md) named an unknown match.", statusFailure("NotFound", "")]],

@@ -220,6 +220,8 @@ agones:
     apiServerQPSBurst: 500
     remoteAllocationTimeout: 10s
     totalRemoteAllocationTimeout: 30s
+    # Compiled Wasm modules that each allocator, extensions and processor Pod keeps, with the gate WasmAllocation.
+    wasmCacheSize: 10
     service:
       # The ping Services have these keys too.
       <<: &service

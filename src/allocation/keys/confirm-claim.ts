@@ -36,10 +36,9 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
         "UNKNOWN_KEY",
         `no allocation with the idempotency key ${key} is known: the key allocated nothing, or has expired`,
       );
-    const { server } = state;
+    const { result: allocated, server } = state;
     // The server shows the key's attempt only until its match ends.
-    if (state.type === "held" && !call.dryRun) await record.storeResult(state.server, "confirm");
-    const allocated = state.type === "done" ? state.result : state.server;
+    if (state.type === "held" && !call.dryRun) await record.storeResult(allocated, "confirm");
     if (!isSameMatch(allocated, server) || markOf(server, matchIdIn(spec.metadata)).replaced)
       throw notConfirmed("SERVER_ENDED", endedMessage(key, allocated.metadata.name ?? ""));
     if (call.dryRun || !readMatch(server).pendingClaim) return server;

@@ -51,11 +51,14 @@ export class IdempotencyKey implements Key {
     this.#record = new KeyRecord(context, "server", ticket);
   }
 
-  /** A new key costs no read. A known one is read first, so that its repeat succeeds while updates are refused. */
+  /**
+   * A new key costs no read. A known one is read first, so that its repeat succeeds while updates are refused.
+   * So is that of a request with a plugin, which a repeat must not run.
+   */
   async check(isRetry: boolean): Promise<AllocationResult | undefined> {
     const record = this.#record;
     if (isRetry) await record.read("record");
-    else if (this.#context.recentKeys.has(this.#keyId)) await record.read("lookup");
+    else if (this.#ticket.plugin || this.#context.recentKeys.has(this.#keyId)) await record.read("lookup");
     if (!record.state?.attempt) return undefined;
     this.mayHoldServer = true;
     const replayed = !record.isOwn;
@@ -70,8 +73,8 @@ export class IdempotencyKey implements Key {
     }
     if (state.type !== "held") return void (await record.free(state));
     this.#awaitClaimCheck(state.server);
-    await this.#recordResult(state.server);
-    return this.#replay(state.server, state.server, replayed);
+    await this.#recordResult(state.result);
+    return this.#replay(state.result, state.server, replayed);
   }
 
   async #replay(
@@ -126,11 +129,11 @@ export class IdempotencyKey implements Key {
     });
   }
 
-  async record(server: GameServer): Promise<string> {
+  async record(server: GameServer, result?: GameServer): Promise<string> {
     const { clock, nextMark } = this.#context;
     const { namespace, spec } = this.#ticket;
     const id = attemptId(nextMark(), clock.now() + KEY_RETENTION_MS, keyTag(namespace, spec.idempotencyKey));
-    await this.#record.recordAttempt(id, server);
+    await this.#record.recordAttempt(id, server, result);
     this.mayHoldServer = true;
     return id;
   }

@@ -168,10 +168,13 @@ export class KeyRecord {
     return this.write({ attempt, result: resultOf(server) });
   }
 
-  /** Names the version of a server that the request is about to replace. */
-  recordAttempt(id: string, { metadata: { name = "", resourceVersion = "" } }: GameServer): Promise<void> {
+  /** Names the version of a server that the request is about to replace, and the result if later versions may not show it. */
+  recordAttempt(id: string, server: GameServer, result?: GameServer): Promise<void> {
+    const { name: gameServerName = "", resourceVersion = "" } = server.metadata;
     this.#attempt = { id, endsAt: 0, isOwn: true };
-    return this.write({ attempt: { id, gameServerName: name, resourceVersion } });
+    return this.write({
+      attempt: { id, gameServerName, resourceVersion, ...(result && { result: resultOf(result) }) },
+    });
   }
 
   /** Makes a pending or stale key free. Throws `StaleRecord` while another request is likely to finish its attempt. */
@@ -220,8 +223,9 @@ export class KeyRecord {
   async storeResult(server: GameServer, kind: CallKind = "record"): Promise<void> {
     const result = resultOf(server);
     const stored = this.#stored;
-    if (!stored || !this.#requester.spec.confirm) return this.write({ attempt: this.state?.attempt, result }, kind);
-    const record = { ...stored, spec: { ...stored.spec, result } };
+    const attempt = stored?.spec.attempt && { ...stored.spec.attempt, result: undefined };
+    if (!stored || !this.#requester.spec.confirm) return this.write({ attempt, result }, kind);
+    const record = { ...stored, spec: { ...stored.spec, attempt, result } };
     this.#stored = await this.#call(kind, (client) => client.update(ALLOCATIONKEYS, record), true);
   }
 

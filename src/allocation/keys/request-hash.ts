@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import type { AllocationKeySpec } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { WasmAction } from "#api/allocation/wasm.ts";
 import { mapValues, stringifyJson } from "#api/meta/json.ts";
 import { order } from "#api/meta/object-order.ts";
 import { searchOf } from "#rules/allocation/named-match.ts";
@@ -42,6 +43,13 @@ const withSortedValues = (spec: GameServerAllocationSpec): GameServerAllocationS
   })),
 });
 
+/** A module with a hash is the same wherever it is, so a repeat may have a newly signed URL. */
+function moduleOf({ hash, from }: WasmAction): unknown {
+  const { url, service } = from?.url ?? {};
+  const { namespace, name, path, port } = service ?? {};
+  return hash?.toLowerCase() || url || [namespace || "default", name, path || "", port || 0];
+}
+
 /** Covers what selects and changes a server. It ignores map order and the zero values that protocols add, so a repeat may use another protocol. */
 export function requestHash(spec: GameServerAllocationSpec): string {
   const sorted = <T>(
@@ -78,6 +86,7 @@ export function requestHash(spec: GameServerAllocationSpec): string {
       spec.claimTimeoutSeconds ?? 0,
       ...(spec.exclusiveKey ? [spec.exclusiveKey] : []),
       ...sorted(spec.parameters),
+      ...(spec.wasm ? [{ wasm: [moduleOf(spec.wasm), spec.wasm.function, sorted(spec.wasm.config)] }] : []),
     ]),
   );
 }

@@ -14,6 +14,7 @@ import { joinFailure } from "../matches/join-errors.ts";
 import type { Handler } from "../matches/service.ts";
 import { type Allocate, cancelled, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { toRequest } from "../protocol/request.ts";
+import { lacksWasm } from "../protocol/wasm.ts";
 import { findProcessor, isResponding, SILENCE_MS, withLastResult } from "./find-processor.ts";
 import { ProcessorStream, type StreamOptions } from "./processor-stream.ts";
 import { unwrap, unwrapJoin } from "./protocol.ts";
@@ -52,6 +53,13 @@ const LOST = failed(
 
 const NO_JOINS = refused(
   statusFailure("ServiceUnavailable", "the processor cannot join matches: it runs Agones or an earlier Stadion"),
+);
+
+const NO_WASM = refused(
+  statusFailure(
+    "ServiceUnavailable",
+    "the processor cannot run Wasm plugins: it lacks the feature gate WasmAllocation",
+  ),
 );
 
 /** A request's own wait is added to this. */
@@ -153,7 +161,10 @@ export class ProcessorClient implements Runnable {
       bytes: toBinary(AllocationRequestSchema, request).length,
       waitSeconds: waitSecondsOf(call),
       isRepeatable: request.idempotencyKey !== "",
-      unwrap: (response: ResponseWrapper) => unwrap(allocation, response),
+      unwrap: (response: ResponseWrapper) => {
+        const outcome = unwrap(allocation, response);
+        return request.wasm && lacksWasm(outcome) ? NO_WASM : outcome;
+      },
     };
     return this.#send(sendable, call);
   }

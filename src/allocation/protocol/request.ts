@@ -25,6 +25,7 @@ import {
 } from "#proto/gen/allocation/allocation_pb.ts";
 import { hasParameters } from "#rules/allocation/parameters.ts";
 import { fieldsOf, withoutEmpty } from "./fields.ts";
+import { fromWasm, toWasm, WASM_GUARD } from "./wasm.ts";
 
 /**
  * No server has this label. An allocator that ignores `excludeServers` therefore finds no running match, and so avoids a lost one.
@@ -34,15 +35,16 @@ const EXCLUSION_GUARD = "stadion.dev/forwarded-exclusion";
 /** Likewise, an allocator that ignores `parameters` finds no server, so it starts no game with other settings. */
 const PARAMETERS_GUARD = "stadion.dev/forwarded-parameters";
 
-/** Fields whose feature gate is off are dropped, as in Agones. */
+/** Fields whose feature gate is off are dropped, as in Agones. `wasm` stays, for validation to refuse. */
 export function fromRequest(request: AllocationRequest, gates: FeatureGates): GameServerAllocation {
   const { multiClusterSetting: multiCluster, requiredGameServerSelector: required } = request;
   const { explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, exclusiveKey, excludeServers, confirm } = request;
   const metadata = request.metadata ?? request.metaPatch;
   const selector = (message: SelectorMessage): GameServerSelector => {
-    if (excludeServers.length === 0 && !hasParameters(request)) return fromSelector(message, gates);
-    const { [EXCLUSION_GUARD]: _exclusion, [PARAMETERS_GUARD]: _parameters, ...matchLabels } = message.matchLabels;
-    return fromSelector({ ...message, matchLabels }, gates);
+    if (excludeServers.length === 0 && !request.wasm && !hasParameters(request)) return fromSelector(message, gates);
+    const { [EXCLUSION_GUARD]: _exclusion, [PARAMETERS_GUARD]: _parameters, ...labels } = message.matchLabels;
+    const { [WASM_GUARD.key]: _wasm, ...unguarded } = labels;
+    return fromSelector({ ...message, matchLabels: request.wasm ? unguarded : labels }, gates);
   };
   return {
     apiVersion: `${GROUP}/${VERSION}`,
@@ -73,6 +75,7 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
           ...(capacity !== undefined && { capacity }),
         })),
       }),
+      wasm: request.wasm && fromWasm(request.wasm),
       explain,
       idempotencyKey,
       waitSeconds,
@@ -144,6 +147,7 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
       capacity,
       holdSeconds,
     })),
+    wasm: spec.wasm ? toWasm(spec.wasm) : undefined,
     explain,
     idempotencyKey,
     waitSeconds,
@@ -158,10 +162,11 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
 
 function guarded(selector: GameServerSelector, spec: GameServerAllocationSpec): GameServerSelector {
   const excludes = Boolean(spec.excludeServers?.length) && selector.gameServerState === "Allocated";
-  if (!excludes && !hasParameters(spec)) return selector;
+  if (!excludes && !spec.wasm && !hasParameters(spec)) return selector;
   const guards = {
     ...(excludes && { [EXCLUSION_GUARD]: "true" }),
     ...(hasParameters(spec) && { [PARAMETERS_GUARD]: "true" }),
+    ...(spec.wasm && { [WASM_GUARD.key]: WASM_GUARD.value }),
   };
   return { ...selector, matchLabels: { ...selector.matchLabels, ...guards } };
 }

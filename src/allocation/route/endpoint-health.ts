@@ -176,9 +176,26 @@ export class EndpointHealth {
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
     }
-    const own = this.#trials.findLastIndex((endsAt) => endsAt <= started + 2 * slowMs);
-    if (own >= 0) this.#trials.splice(own, 1);
+    this.#endTrial(started);
     return outcome;
+  }
+
+  /** The same for a call whose failure or delay may be its caller's fault. */
+  async observeSuccess<T>(
+    call: () => Promise<Outcome<T>>,
+    isNewAllocation: (response: T) => boolean,
+  ): Promise<Outcome<T>> {
+    const started = this.#now;
+    const outcome = await call().catch(outcomeOfError);
+    const isPrompt = this.#now - started < this.#roundTripMs + this.#options.slowMs;
+    if (outcome.type === "allocated" && isNewAllocation(outcome.response) && isPrompt) this.#allocated(false);
+    this.#endTrial(started);
+    return outcome;
+  }
+
+  #endTrial(started: number): void {
+    const own = this.#trials.findLastIndex((endsAt) => endsAt <= started + 2 * this.#options.slowMs);
+    if (own >= 0) this.#trials.splice(own, 1);
   }
 
   /** A request could not connect. */

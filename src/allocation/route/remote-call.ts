@@ -4,10 +4,11 @@ import type { AllocationRequest, AllocationResponse } from "#proto/gen/allocatio
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { waitSecondsOf } from "../call.ts";
-import { type Failure, failure, failureOf, isOverload, refusesKeys } from "../failure.ts";
+import { badPolicy, type Failure, failure, failureOf, isOverload, refusesKeys } from "../failure.ts";
 import { allocated, type Failed, failed, type Outcome, refused } from "../outcome.ts";
 import { forwardedRequest } from "../protocol/forwarded-request.ts";
 import { fromResponse } from "../protocol/response.ts";
+import { lacksWasm } from "../protocol/wasm.ts";
 import type { Visit } from "./cluster.ts";
 import { decideShare, type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import type { EndpointHealth } from "./endpoint-health.ts";
@@ -19,6 +20,9 @@ const BACKOFF_MS = [0, 100, 200, 400, 800, 1600, 3200];
 const BRIEF_CONNECT_MS = 300;
 const TOTAL_TIMEOUT = failure("DeadlineExceeded", "remote allocation total timeout exceeded");
 const INTERRUPTED = failure("Unavailable", "the remote allocation was interrupted");
+const NO_WASM = badPolicy("the cluster cannot run Wasm plugins: it needs Stadion with the feature gate WasmAllocation");
+
+const isNew = ({ replayed }: AllocationResponse): boolean => !replayed;
 
 export interface Route {
   readonly endpoint: Endpoint;
@@ -67,6 +71,7 @@ export class RemoteCall {
     );
     if (!this.#hasKey && outcome.type === "refused" && refusesKeys(outcome.failure))
       outcome = await this.#retry(routes, request);
+    if (request.wasm && lacksWasm(outcome)) return refused(NO_WASM.failure);
     if (outcome.type !== "allocated") return outcome;
     const response = this.#hasKey ? outcome.response : { ...outcome.response, replayed: undefined, ended: undefined };
     return allocated(fromResponse(this.#allocation, response));
@@ -94,7 +99,7 @@ export class RemoteCall {
         if (outcome.type === "allocated") return outcome;
         last = outcome.failure;
         this.#isInDoubt ||= outcome.type === "unknown";
-        if (last.status || refusesKeys(last)) return end(last);
+        if (last.status || refusesKeys(last) || last.info.reason === "PLUGIN_FAILED") return end(last);
         if (outcome.type === "unknown" && !signal.aborted && !this.#mayRepeat(route, request)) return end(last);
       }
     }
@@ -145,10 +150,10 @@ export class RemoteCall {
     const waitsForOutcome = this.#hasKey && !(hasNext && endpoint.honorsKeys);
     const limit = this.#total.atMost(waitsForOutcome ? callMs : shareOf(waitMs));
     const statedMs = endpoint.honorsKeys ? shareOf(waitMs) : limit.remainingMs;
-    return health.observe(
-      { waitMs, signal },
-      () => limit.run(signal, (limited) => endpoint.allocate({ ...request, waitSeconds }, statedMs, limited)),
-      ({ replayed }) => !replayed,
-    );
+    const send = (): Promise<Outcome<AllocationResponse>> =>
+      limit.run(signal, (limited) => endpoint.allocate({ ...request, waitSeconds }, statedMs, limited));
+    // One caller's slow or failing plugin must not make the cluster count as down for all.
+    if (request.wasm) return health.observeSuccess(send, isNew);
+    return health.observe({ waitMs, signal }, send, isNew);
   }
 }

@@ -1,6 +1,7 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
+import type { WasmAction } from "#api/allocation/wasm.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { type Applied, applyAllocation } from "#rules/allocation/apply.ts";
 import { canOpen } from "#rules/allocation/decide-world.ts";
@@ -8,7 +9,9 @@ import { applyJoin, type Join, refusalOfMatch } from "#rules/allocation/join-mat
 import type { WorldRequest } from "#rules/allocation/join-world.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Eligibility } from "#rules/gameserver/eligibility.ts";
+import type { PluginChanges } from "#rules/match/plugin-changes.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
@@ -30,13 +33,25 @@ export interface Key {
   readonly calls: number;
   /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
   check?(isRetry: boolean): Promise<AllocationResult | undefined>;
-  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
-  record(server: GameServer): Promise<string | undefined>;
+  /**
+   * Runs before each write, with the version to be replaced and, after a plugin, its replacement.
+   * Resolves with a mark that the write must carry.
+   */
+  record(server: GameServer, result?: GameServer): Promise<string | undefined>;
   finish(result: AllocationResult): Promise<void>;
   /** The request was refused, and no write of it was applied. */
   withdraw?(): Promise<void>;
   /** Some request may have written a server for the key. */
   readonly mayHoldServer?: boolean;
+}
+
+/** The Wasm plugin of a request. */
+export interface Plugin {
+  /** The same for requests that call the same function of the same module. */
+  readonly id: string;
+  readonly action: WasmAction;
+  /** From its last run. The changes are valid only for that version of that server. */
+  result?: { readonly base: GameServer; readonly changes: PluginChanges } | undefined;
 }
 
 /** An allocation request in the engine. */
@@ -51,6 +66,8 @@ export interface Ticket extends Job, Requester {
   readonly world?: World | undefined;
   /** Set for `JoinMatch`, which has no selectors. */
   readonly join?: Join | undefined;
+  /** A dry run has none. */
+  readonly plugin?: Plugin | undefined;
   /** In the order in which they are recorded. */
   keys: readonly Key[];
   /** When the request stops retrying. */
@@ -104,15 +121,19 @@ export interface ApplyOptions {
   readonly clock: Clock;
 }
 
-/** The server after the request's changes. */
-export const applyTicket = (
-  { join, spec, call }: Ticket,
-  server: GameServer,
-  { gates, maxListItems, clock }: ApplyOptions,
-): Applied =>
-  join
-    ? applyJoin(server, join, clock.now())
-    : applyAllocation(server, spec, clock.now(), gates, maxListItems, call.nonce);
+/** True if the request's plugin has not run on this version of this server. */
+export const awaitsPlugin = ({ plugin }: Ticket, server: GameServer): boolean =>
+  plugin !== undefined && plugin.result?.base !== server;
+
+/** The server after the request's changes, and after those of its plugin if that has run. */
+export function applyTicket(ticket: Ticket, server: GameServer, { gates, maxListItems, clock }: ApplyOptions): Applied {
+  const { join, spec, call, plugin } = ticket;
+  if (join) return applyJoin(server, join, clock.now());
+  const applied = applyAllocation(server, spec, clock.now(), gates, maxListItems, call.nonce);
+  if (plugin?.result?.base !== server) return applied;
+  const { changes } = plugin.result;
+  return { ...applied, gameServer: transition(applied.gameServer, { type: "ApplyPlugin", changes }) };
+}
 
 /** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
 export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {

@@ -3,6 +3,7 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { withIdempotencyKey } from "#api/allocation/defaults.ts";
 import type { GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import { PLUGIN_NOT_RUN } from "#api/allocation/wasm.ts";
 import { badRequest } from "#api/meta/status.ts";
 import { RPC_CODES } from "#net/grpc/rpc-error.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
@@ -69,12 +70,14 @@ export function allocateCall(options: AllocateCallOptions, access: Access, waits
     try {
       const validation = fieldValidationOf(fieldValidation);
       isStrict = validation === "Strict";
+      const warnings = new Set(request.wasm && dryRun.length > 0 ? [PLUGIN_NOT_RUN] : []);
       if (mistakes.length > 0 && validation !== "Ignore") {
         countMistakes?.(mistakes);
         const messages = mistakes.map(({ message }) => message);
         if (isStrict) throw badRequest(`strict decoding error: ${messages.join(", ")}`);
-        headers = warningHeaders(new Set(messages), MAX_WARNING_LENGTH) ?? {};
+        for (const message of messages) warnings.add(message);
       }
+      if (warnings.size > 0) headers = warningHeaders(warnings, MAX_WARNING_LENGTH) ?? {};
       const allocation = withIdempotencyKey(fromRequest(request, gates), keyHeader);
       const caller = { hint: arrival.hint };
       const call = newCall(allocation, { timing: arrival, signal, waitsEnd, dryRun: isDryRun(dryRun), caller }, clock);

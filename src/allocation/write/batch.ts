@@ -7,11 +7,15 @@ export class Batch {
   readonly tickets: Ticket[] = [];
   readonly #values = { labels: new Map<string, string>(), annotations: new Map<string, string>() };
 
-  /** False if the request sets a label or annotation to a different value than the batch does: the game would see only one. */
-  accepts({ spec, alone }: Ticket): boolean {
+  /**
+   * False if the request sets a label or annotation to a different value than the batch does: the game would see only one.
+   * A request with a plugin shares no write, because the plugin must see the stored server.
+   */
+  accepts({ spec, alone, plugin }: Ticket): boolean {
+    if (plugin) return false;
     const [first] = this.tickets;
     if (!first) return true;
-    if (alone || first.alone || this.tickets.length >= MAX_MERGED) return false;
+    if (alone || first.alone || first.plugin || this.tickets.length >= MAX_MERGED) return false;
     return KINDS.every((kind) =>
       Object.entries(spec.metadata?.[kind] ?? {}).every(
         ([key, value]) => (this.#values[kind].get(key) ?? value) === value,

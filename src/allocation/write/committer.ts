@@ -5,7 +5,14 @@ import type { Applied } from "#rules/allocation/apply.ts";
 import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { mayReach } from "../select/precedence.ts";
-import { type ApplyOptions, applyTicket, isWanted, matchesTicket, type Ticket } from "../select/ticket.ts";
+import {
+  type ApplyOptions,
+  applyTicket,
+  awaitsPlugin,
+  isWanted,
+  matchesTicket,
+  type Ticket,
+} from "../select/ticket.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
 import { liveAttempts, withMarks } from "./write-marks.ts";
 
@@ -38,7 +45,7 @@ export class Committer {
     const { cache, clock } = this.#options;
     const base = entry.server;
     const eligibility = cache.eligibilityOf(base);
-    const attempts = await prepare(tickets, base);
+    const attempts = await prepare(tickets, base, this.#options);
     const isOutdated = entry.server !== base || cache.eligibilityOf(base) !== eligibility;
     const retry: Ticket[] = [];
     const steps: Step[] = [];
@@ -48,6 +55,7 @@ export class Committer {
       if (
         !isWanted(ticket) ||
         isOutdated ||
+        awaitsPlugin(ticket, server) ||
         !matchesTicket(ticket, server, clock.now()) ||
         !mayReach(ticket, base, cache)
       )
@@ -71,7 +79,9 @@ export class Committer {
         ),
       );
     entry.failures = 0;
-    for (const step of steps) this.#succeeded(step, step === steps.at(-1) ? outcome.current : step.gameServer);
+    // After a lost response, the current version may have what another request's plugin wrote.
+    for (const step of steps)
+      this.#succeeded(step, step === steps.at(-1) && !step.ticket.plugin ? outcome.current : step.gameServer);
     return retry;
   }
 
@@ -143,11 +153,16 @@ function noteFailure(ticket: Ticket, server: GameServer, outcome: WriteOutcome, 
 }
 
 /** Records the requests' keys, and returns their attempt marks. A request for which that fails is rejected and left out. */
-async function prepare(tickets: readonly Ticket[], server: GameServer): Promise<Map<Ticket, string | undefined>> {
+async function prepare(
+  tickets: readonly Ticket[],
+  server: GameServer,
+  options: ApplyOptions,
+): Promise<Map<Ticket, string | undefined>> {
   const attempts = new Map<Ticket, string | undefined>();
   const record = async (ticket: Ticket): Promise<void> => {
     let id: string | undefined;
-    for (const key of ticket.keys) id = (await key.record(server)) ?? id;
+    const result = ticket.plugin && applyTicket(ticket, server, options).gameServer;
+    for (const key of ticket.keys) id = (await key.record(server, result)) ?? id;
     attempts.set(ticket, id);
   };
   const recording: Promise<void>[] = [];

@@ -112,10 +112,11 @@ export class TicketQueue {
   }
 
   #groupOf(ticket: Ticket): Group {
-    const { namespace, selectors, accepted, waits, hasWaited = false, unfit, sequence } = ticket;
-    const key = unfit
-      ? `${sequence}`
-      : `${namespace}/${waits}/${hasWaited}/${accepted.length}/${selectors.map((each) => each.selectorKey)}${hostKey(ticket)}`;
+    const { namespace, selectors, accepted, waits, hasWaited = false, unfit, sequence, plugin } = ticket;
+    const key =
+      unfit || plugin?.result
+        ? `${sequence}`
+        : `${namespace}/${waits}/${hasWaited}/${accepted.length}/${selectors.map((each) => each.selectorKey)}${hostKey(ticket)}${plugin?.id ?? ""}`;
     return this.#groups.getOrInsertComputed(key, () => {
       const wake = (): void => {
         if (group.need !== "dispatch") this.#update(group, () => Object.assign(group, { need: "dispatch" }));

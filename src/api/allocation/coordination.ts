@@ -43,6 +43,7 @@ const AllocationKeySpec = Type.Object({
         ),
         gameServerName: text("The selected game server."),
         resourceVersion: text("The version of the game server that the write replaces."),
+        result: Type.Optional(text("For a request with a Wasm plugin, the result if the write is applied.")),
       },
       { description: "The only write that may allocate for this key." },
     ),

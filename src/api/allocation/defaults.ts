@@ -3,12 +3,13 @@
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import { badRequest } from "../meta/status.ts";
 import type { GameServerAllocation, GameServerAllocationSpec, GameServerSelector } from "./gameserverallocation.ts";
+import { DEFAULT_WASM_FUNCTION } from "./wasm.ts";
 
 /** Applies defaults before validation. Idempotent. Drops any `status`, such as one copied from an earlier response. */
 export function defaultAllocation(allocation: GameServerAllocation, gates: FeatureGates): GameServerAllocation {
   const { status: _, ...request } = allocation;
   const spec: GameServerAllocationSpec = request.spec ?? {};
-  const { selectors, required, preferred, priorities, multiClusterSetting } = spec;
+  const { selectors, required, preferred, priorities, multiClusterSetting, wasm } = spec;
   const complete = (selector: GameServerSelector) => defaultSelector(selector, gates);
   const current = isCurrentForm(spec);
   return {
@@ -20,6 +21,7 @@ export function defaultAllocation(allocation: GameServerAllocation, gates: Featu
       ...(preferred && { preferred: current ? preferred : preferred.map(complete) }),
       ...(priorities && { priorities: priorities.map((each) => ({ ...each, order: each.order || "Ascending" })) }),
       ...(selectors && { selectors: selectors.map(complete) }),
+      ...(wasm && { wasm: { ...wasm, function: wasm.function || DEFAULT_WASM_FUNCTION } }),
       scheduling: spec.scheduling || "Packed",
       metadata: spec.metadata ?? {},
     },

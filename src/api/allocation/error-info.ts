@@ -28,6 +28,7 @@ export const RETRYABLE = {
   MATCH_NOT_FOUND: false,
   SERVER_SHARED: false,
   CONFIRM_UNSUPPORTED: false,
+  PLUGIN_FAILED: false,
   BAD_POLICY: false,
   UNAUTHENTICATED: false,
   PERMISSION_DENIED: false,

@@ -22,6 +22,7 @@ import {
   MAX_WAIT_SECONDS,
 } from "./limits.ts";
 import { LatencySetting, Routing } from "./placement.ts";
+import { WasmAction } from "./wasm.ts";
 
 export const GROUP = "allocation.agones.dev";
 export const VERSION = "v1";
@@ -174,6 +175,7 @@ export const GameServerAllocationSpec = Type.Object({
   lists: Type.Optional(
     MapOf(ListAction, { description: `Changes to the allocated server's lists, by name. ${NEEDS_COUNTS}` }),
   ),
+  wasm: Type.Optional(WasmAction),
   explain: Type.Optional(Type.Boolean({ description: "Whether to fill status.explanation. Stadion only." })),
   idempotencyKey: Type.Optional(
     Type.String({

@@ -48,3 +48,9 @@ export const MAX_CLAIM_EXTENSION_MS = 300_000;
 export const MAX_KEYS = 100_000;
 
 export const MAX_EXCLUDED_SERVERS = 100;
+
+/** The time for one call of a Wasm plugin, with the start of its instance. */
+export const PLUGIN_TIMEOUT_MS = 5000;
+export const MAX_PLUGIN_OUTPUT_BYTES = 3 * 1024 * 1024;
+/** The compiled modules that one process keeps, by default. */
+export const DEFAULT_WASM_CACHE_SIZE = 10;

@@ -9,6 +9,7 @@ import {
   PARAMETER_NAME,
 } from "../agones/gameserver/launch.ts";
 import { validateMetadata } from "../agones/gameserver/validate-metadata.ts";
+import { validateUrl } from "../autoscaling/validate-url.ts";
 import {
   child,
   type FieldError,
@@ -61,6 +62,7 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
     ),
     ...Object.entries(spec.lists ?? {}).flatMap(([name, each]) => validateListAction(each, key("spec.lists", name))),
     ...validateHeldBytes(spec),
+    ...validateWasm(spec, gates),
     ...validateMetadata(spec.metadata, "spec.metadata"),
     ...validateLatencies(spec.multiClusterSetting),
     ...validateKey(spec.idempotencyKey, "spec.idempotencyKey"),
@@ -175,6 +177,19 @@ function validateGates(spec: GameServerAllocationSpec, gates: FeatureGates): rea
   });
 }
 
+function validateWasm({ wasm }: GameServerAllocationSpec, gates: FeatureGates): readonly FieldError[] {
+  if (!wasm) return [];
+  if (!gates.WasmAllocation) return [forbidden("spec.wasm", "feature WasmAllocation must be enabled")];
+  const { from, hash } = wasm;
+  if (!from?.url) return [required("spec.wasm.from", "wasm from configuration is missing")];
+  const errors = [...validateUrl(from.url, "spec.wasm.from.url")];
+  if (from.url.service && !from.url.service.name)
+    errors.push(required("spec.wasm.from.url.service.name", "service name was not provided"));
+  if (hash && !/^[\da-f]{64}$/i.test(hash))
+    errors.push(invalid("spec.wasm.hash", hash, "must be a SHA-256 of 64 hexadecimal digits"));
+  return errors;
+}
+
 function validatePriority({ type, key: name, order }: Priority, path: string): readonly FieldError[] {
   return [
     ...(type === "Counter" || type === "List" ? [] : [invalid(path, type ?? "", 'type must be "Counter" or "List"')]),
@@ -185,8 +200,12 @@ function validatePriority({ type, key: name, order }: Priority, path: string): r
   ];
 }
 
+const COUNTER_ACTIONS = ["Increment", "Decrement"];
+
 function validateCounterAction({ action, amount, capacity }: CounterAction, path: string): readonly FieldError[] {
   const errors = [...notNegative(amount, child(path, "amount")), ...notNegative(capacity, child(path, "capacity"))];
+  if (action != null && !COUNTER_ACTIONS.includes(action))
+    errors.push(notSupported(child(path, "action"), action, COUNTER_ACTIONS));
   if (amount != null && action == null) {
     errors.push(invalid(path, action, 'action must be "Increment" or "Decrement" if the amount is not nil'));
   }

@@ -31,6 +31,7 @@ interface EngineSettings extends TaintSettings {
   readonly maxWaitingAllocations?: Limit;
   readonly minRequestLimit?: number;
   readonly maxListItems: number;
+  readonly wasmCacheSize: number;
   readonly reservedSecrets: string;
   readonly podNamespace: string;
   readonly remoteAllocationTimeout?: number;
@@ -61,6 +62,7 @@ export function inProcessAllocator(
     maxApiWaits: config.maxWaitingAllocations,
     minRequestLimit: config.minRequestLimit,
     maxListItems: config.maxListItems,
+    wasmCacheSize: config.wasmCacheSize,
     ...clusterSettings(config),
     remoteTimeouts: {
       callMs: config.remoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.callMs,

@@ -1,7 +1,12 @@
 /** Settings that several programs share. */
 
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
-import { DEFAULT_MAX_API_WAITS, DEFAULT_MAX_WRITES, DEFAULT_MIN_REQUEST_LIMIT } from "#api/allocation/limits.ts";
+import {
+  DEFAULT_MAX_API_WAITS,
+  DEFAULT_MAX_WRITES,
+  DEFAULT_MIN_REQUEST_LIMIT,
+  DEFAULT_WASM_CACHE_SIZE,
+} from "#api/allocation/limits.ts";
 import {
   CLIENT_PERMISSIONS_HELP,
   type ClientPermissions,
@@ -56,6 +61,11 @@ export const engineSettings = {
     help: "game servers that this replica updates at once; other allocations queue, where they can be cancelled",
   }),
   ...listSettings,
+  "wasm-cache-size": integer({
+    default: DEFAULT_WASM_CACHE_SIZE,
+    min: 1,
+    help: "compiled Wasm modules that this replica keeps for allocations",
+  }),
   "reserved-secrets": text({
     default: "",
     help: "comma-separated NAMESPACE/NAME of Secrets that multi-cluster policies may not use",

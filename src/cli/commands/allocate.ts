@@ -10,6 +10,7 @@ import {
 } from "#api/allocation/limits.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
+import { PLUGIN_NOT_RUN } from "#api/allocation/wasm.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { pathOf } from "#kube/resource.ts";
@@ -211,6 +212,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
       throw withPlainMessage(error);
     },
   );
+  if (options.dryRun && flagged.spec?.wasm) session.terminal.err(`Warning: ${PLUGIN_NOT_RUN}`);
   if (options.dryRun) session.terminal.err("Dry run: nothing was allocated.");
   if (state === "Allocated") return;
   const servers = fleet === undefined ? "no server" : `no server of fleet ${fleet}`;

@@ -120,6 +120,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     nodeCounts: controllers.nodeCounts,
     gates,
     recorder: controllers.recorderFor("GameServerAllocation-Allocator"),
+    resolveService: localServiceResolver(client),
     clock,
     log,
   });

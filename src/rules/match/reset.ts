@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { attempt } from "#api/meta/attempt.ts";
 import { asObject } from "#api/meta/json.ts";
 import { runOf } from "../gameserver/reuse.ts";
-import { type Changes, type Entries, edit, endScope, pick, removal, withoutMatchIds } from "./edit.ts";
+import { type Changes, edit, endScope, pick, removal, withoutMatchIds } from "./edit.ts";
 import {
   KEYS,
   KINDS,
@@ -39,7 +39,7 @@ export function initialRecord(values: Partial<Replaced>): Changes {
 }
 
 /** The record after an allocation has set `given`. */
-export function replacedRecord(server: GameServer, given: Readonly<Record<Kind, Entries>>): Changes {
+export function replacedRecord(server: GameServer, given: Readonly<Record<Kind, Changes>>): Changes {
   if (!server.spec.reuse || KINDS.every((kind) => Object.keys(given[kind]).length === 0)) return {};
   const earlier = replacedIn(server);
   const replaced = KINDS.map((kind) => {

@@ -40,6 +40,7 @@ import {
   WRAPPER_VERDICT_ANNOTATION,
 } from "./keys.ts";
 import { type MarkChange, withMark } from "./marks.ts";
+import { applyPluginChanges, type PluginChanges } from "./plugin-changes.ts";
 import { beganWithLoad, isBetweenMatches, isLoaded, readMatch } from "./read.ts";
 import { initialRecord, reset } from "./reset.ts";
 import { type SeatHold, seatRecords } from "./seats.ts";
@@ -53,6 +54,8 @@ export type MatchEvent = Readonly<
   | { type: "MarkReady"; now: number }
   /** A request starts a match, or joins the running one. Its counters and lists are left to the caller. */
   | { type: "Allocate"; request: GameServerAllocationSpec; now: number; nonce?: string | undefined }
+  /** The Wasm plugin of that request changes the server further. */
+  | { type: "ApplyPlugin"; changes: PluginChanges }
   /** `JoinMatch` adds players to the running match. Their seats are left to the caller. */
   | { type: "AddPlayers"; holdSeconds: number; now: number }
   /** The game calls `Allocate()`. With `restartsClock`, even a running match counts from now. */
@@ -117,6 +120,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       });
     case "Allocate":
       return allocate(server, event.request, event.now, event.nonce);
+    case "ApplyPlugin":
+      return applyPluginChanges(server, event.changes);
     case "AddPlayers":
       return addPlayers(server, event.holdSeconds, event.now);
     case "AllocateByGame":

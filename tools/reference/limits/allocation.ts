@@ -23,6 +23,10 @@ import * as peer from "#net/connect/peer.ts";
 import * as session from "#net/grpc/session-options.ts";
 import * as anchors from "#net/tls/trust-anchors.ts";
 import * as trust from "#net/tls/trust-limits.ts";
+import * as extism from "#plugins/extism-host.ts";
+import * as memory from "#plugins/limit-memory.ts";
+import * as modules from "#plugins/module-cache.ts";
+import * as threads from "#plugins/thread-pool.ts";
 import * as seats from "#rules/allocation/hold-seats.ts";
 import * as matchIds from "#rules/match/names.ts";
 import * as client from "../../../clients/node/src/client.ts";
@@ -47,6 +51,11 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["`latencies[].player`", size(request.MAX_PLAYER_BYTES)],
     ["`latencies[].region`", `${count(placement.MAX_REGION_LENGTH)} characters`],
     ["`maxLatencyMs`", count(request.MAX_LATENCY_MS)],
+    ["Download of a Wasm plugin", "As for [autoscalers](#autoscalers)"],
+    [
+      "Call of a Wasm plugin",
+      `${time(request.PLUGIN_TIMEOUT_MS)}, ${size(memory.MAX_MEMORY_BYTES)} of its own memory, ${size(extism.MAX_BYTES)} of host memory, ${size(request.MAX_PLUGIN_OUTPUT_BYTES)} of output`,
+    ],
   ],
   allocator: [
     [
@@ -64,6 +73,11 @@ export const ALLOCATION_LIMITS: LimitTables = {
     [
       "New idempotency keys per namespace",
       `${count(request.MAX_KEYS)} at once, then as many every ${time(request.KEY_RETENTION_MS)}`,
+    ],
+    ["Wasm modules being downloaded", count(modules.MAX_DOWNLOADS)],
+    [
+      "Wasm calls running at once",
+      `${count(threads.MAX_THREADS)}, and ${count(threads.MAX_THREADS_PER_PLUGIN)} of one function; others queue`,
     ],
     ["Namespaces per token", count(token.MAX_TOKEN_NAMESPACES)],
     [

@@ -54,6 +54,9 @@ spec:
                     resourceVersion:
                       type: string
                       description: The version of the game server that the write replaces.
+                    result:
+                      type: string
+                      description: For a request with a Wasm plugin, the result if the write is applied.
                   description: The only write that may allocate for this key.
                 result:
                   type: string

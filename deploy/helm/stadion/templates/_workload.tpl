@@ -72,6 +72,11 @@ TERMINATION_TAINTS: {{ join "," $nodes.terminationTaints | quote }}
 {{- with include "stadion.maxListItems" . }}
 MAX_LIST_ITEMS: {{ . }}
 {{- end }}
+{{- if include "stadion.gate" (list . "WasmAllocation") }}
+{{- with .Values.agones.allocator.wasmCacheSize }}
+WASM_CACHE_SIZE: {{ int . }}
+{{- end }}
+{{- end }}
 {{- with (include "stadion.secretAccess" . | fromJson).reserved }}
 RESERVED_SECRETS: {{ join "," . | quote }}
 {{- end }}

@@ -111,7 +111,12 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       loaded: boolean,
       { labels = status.metadata?.labels, annotations }: Partial<Match> = {},
     ): Outcome => {
-      const metadata = { labels, annotations: { ...status.metadata?.annotations, ...annotations } };
+      // Another request's plugin may have overwritten what this one's wrote.
+      const kept = request.spec?.wasm && status.metadata;
+      const metadata = {
+        labels: kept ? { ...labels, ...kept.labels } : labels,
+        annotations: { ...status.metadata?.annotations, ...annotations, ...kept?.annotations },
+      };
       return allocated({ ...response, status: { ...status, metadata, loaded } });
     };
     // It joined a match that was not waited for, or its cluster does not know `loadSeconds`.

@@ -1,8 +1,9 @@
 /** Makes a match ID's key last as long as its match, by restoring an expired record from the running server. */
+import { statusError } from "#api/meta/status.ts";
 import { repeatedServer, requireSameParameters } from "#rules/allocation/repeat.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { matchIdIn } from "#rules/match/names.ts";
-import { isSameMatch } from "#rules/match/read.ts";
+import { isSameMatch, readMatch } from "#rules/match/read.ts";
 import { requesterOf } from "../../admit/admission.ts";
 import { RETRY_MS } from "../../admit/job.ts";
 import { type KeyContext, KeyRecord, retrying } from "../../keys/key-record.ts";
@@ -21,6 +22,11 @@ export const restoreKey =
       const server = await record.readServer(cached.metadata.name ?? "");
       if (!isSameMatch(cached, server) || markOf(server, matchIdIn(spec.metadata)).replaced) return;
       requireSameParameters(server, spec);
+      if (spec.wasm && readMatch(server).wasJoined)
+        throw statusError(
+          "Conflict",
+          "spec.wasm: the match is running, but its key has expired, and a later allocation may have replaced the plugin's result",
+        );
       await record.restore(server);
     });
     return next(request, call);

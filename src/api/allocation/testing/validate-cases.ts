@@ -23,7 +23,27 @@ const unchecked = (text: string) => text as "Packed" & "Counter" & "Ascending";
 const negative = "must be greater than or equal to 0";
 const selector = (selector: GameServerSelector) => ({ selectors: [selector] });
 
+const wasm = { WasmAllocation: true };
+
 export const refusals: readonly ValidationCase[] = [
+  row("a plugin when WasmAllocation is off", { wasm: {} }, [
+    "spec.wasm: Forbidden: feature WasmAllocation must be enabled",
+  ]),
+  row(
+    "a plugin without a source",
+    { wasm: {} },
+    ["spec.wasm.from: Required value: wasm from configuration is missing"],
+    wasm,
+  ),
+  row(
+    "a plugin without a URL, and with a short hash",
+    { wasm: { from: { url: {} }, hash: "ab" } },
+    [
+      "spec.wasm.from.url: Required value: url should be provided",
+      'spec.wasm.hash: Invalid value: "ab": must be a SHA-256 of 64 hexadecimal digits',
+    ],
+    wasm,
+  ),
   row("a hold of more than a day", { lists: { p: { addValues: ["a"], holdSeconds: 86_401 } } }, [
     "spec.lists[p].holdSeconds: Invalid value: 86401: must be a whole number of seconds from 0 to 86400",
   ]),
@@ -143,6 +163,11 @@ export const refusals: readonly ValidationCase[] = [
     `spec.counters[k].capacity: Invalid value: -2: ${negative}`,
     'spec.counters[k]: Invalid value: null: action must be "Increment" or "Decrement" if the amount is not nil',
   ]),
+  ...["increment", "Double", ""].map((action) =>
+    row(`the counter action "${action}"`, { counters: { k: { action, amount: 1n } } }, [
+      `spec.counters[k].action: Unsupported value: "${action}": supported values: "Increment", "Decrement"`,
+    ]),
+  ),
   row("a counter action without an amount", { counters: { k: { action: "Increment" } } }, [
     "spec.counters[k]: Invalid value: null: amount must not be nil if action is not nil",
   ]),
@@ -178,7 +203,6 @@ const full: GameServerAllocationSpec = {
 export const accepted: readonly ValidationCase[] = [
   row("an empty spec", {}),
   row("a request with selectors, priorities, metadata and actions", full),
-  row("an unknown action, which fails only when applied", { counters: { rooms: { action: "Double", amount: 1n } } }),
   row("a list capacity above 1000, which fails only when applied", { lists: { roster: { capacity: 6000n } } }),
   row("a maximum of 0 below a minimum", selector({ counters: { k: { minCount: 5n, minAvailable: 5n } } })),
   row(

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file allocation/allocation.proto.
  */
 export const file_allocation_allocation: GenFile = /*@__PURE__*/
-  fileDesc("ChthbGxvY2F0aW9uL2FsbG9jYXRpb24ucHJvdG8SCmFsbG9jYXRpb24irwkKEUFsbG9jYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRI8ChNtdWx0aUNsdXN0ZXJTZXR0aW5nGAIgASgLMh8uYWxsb2NhdGlvbi5NdWx0aUNsdXN0ZXJTZXR0aW5nEkYKGnJlcXVpcmVkR2FtZVNlcnZlclNlbGVjdG9yGAMgASgLMh4uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3JCAhgBEkgKHHByZWZlcnJlZEdhbWVTZXJ2ZXJTZWxlY3RvcnMYBCADKAsyHi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3RvckICGAESRAoKc2NoZWR1bGluZxgFIAEoDjIwLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QuU2NoZWR1bGluZ1N0cmF0ZWd5EigKCW1ldGFQYXRjaBgGIAEoCzIVLmFsbG9jYXRpb24uTWV0YVBhdGNoEicKCG1ldGFkYXRhGAcgASgLMhUuYWxsb2NhdGlvbi5NZXRhUGF0Y2gSOwoTZ2FtZVNlcnZlclNlbGVjdG9ycxgIIAMoCzIeLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yEigKCnByaW9yaXRpZXMYCSADKAsyFC5hbGxvY2F0aW9uLlByaW9yaXR5Ej0KCGNvdW50ZXJzGAogAygLMisuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5Db3VudGVyc0VudHJ5EjcKBWxpc3RzGAsgAygLMiguYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5MaXN0c0VudHJ5EhAKB2V4cGxhaW4Y6QcgASgIEhcKDmlkZW1wb3RlbmN5S2V5GOoHIAEoCRIUCgt3YWl0U2Vjb25kcxjrByABKAUSHAoTY2xhaW1UaW1lb3V0U2Vjb25kcxjsByABKAUSFQoMZXhjbHVzaXZlS2V5GO0HIAEoCRIQCgdjb25maXJtGO4HIAEoCBI6ChFvcmlnaW5hbFNlbGVjdG9ycxjvByADKAsyHi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3RvchIXCg5leGNsdWRlU2VydmVycxjwByADKAkSEAoHbWF0Y2hJZBjxByABKAkSFAoLbG9hZFNlY29uZHMY8gcgASgFEkIKCnBhcmFtZXRlcnMY8wcgAygLMi0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5QYXJhbWV0ZXJzRW50cnkaSgoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSKAoFdmFsdWUYAiABKAsyGS5hbGxvY2F0aW9uLkNvdW50ZXJBY3Rpb246AjgBGkQKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEiUKBXZhbHVlGAIgASgLMhYuYWxsb2NhdGlvbi5MaXN0QWN0aW9uOgI4ARoxCg9QYXJhbWV0ZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIxChJTY2hlZHVsaW5nU3RyYXRlZ3kSCgoGUGFja2VkEAASDwoLRGlzdHJpYnV0ZWQQASKwCwoSQWxsb2NhdGlvblJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAIgASgJEkIKBXBvcnRzGAMgAygLMjMuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlclN0YXR1c1BvcnQSDwoHYWRkcmVzcxgEIAEoCRJJCglhZGRyZXNzZXMYCCADKAsyNi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyU3RhdHVzQWRkcmVzcxIQCghub2RlTmFtZRgFIAEoCRIOCgZzb3VyY2UYBiABKAkSSAoIbWV0YWRhdGEYByABKAsyMS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyTWV0YWRhdGFIAIgBARI+Cghjb3VudGVycxgJIAMoCzIsLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkNvdW50ZXJzRW50cnkSOAoFbGlzdHMYCiADKAsyKS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5MaXN0c0VudHJ5EjUKC2V4cGxhbmF0aW9uGOkHIAMoCzIfLmFsbG9jYXRpb24uU2VsZWN0b3JFeHBsYW5hdGlvbhIWCghyZXBsYXllZBjqByABKAhIAYgBARIUCgZyZWdpb24Y6wcgASgJSAKIAQESMQoIY2x1c3RlcnMY7AcgAygLMh4uYWxsb2NhdGlvbi5DbHVzdGVyRXhwbGFuYXRpb24SEwoFZW5kZWQY7QcgASgISAOIAQESFAoGbG9hZGVkGO4HIAEoCEgEiAEBGjIKFEdhbWVTZXJ2ZXJTdGF0dXNQb3J0EgwKBG5hbWUYASABKAkSDAoEcG9ydBgCIAEoBRo4ChdHYW1lU2VydmVyU3RhdHVzQWRkcmVzcxIMCgR0eXBlGAEgASgJEg8KB2FkZHJlc3MYAiABKAkanwIKEkdhbWVTZXJ2ZXJNZXRhZGF0YRJNCgZsYWJlbHMYASADKAsyPS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyTWV0YWRhdGEuTGFiZWxzRW50cnkSVwoLYW5ub3RhdGlvbnMYAiADKAsyQi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyTWV0YWRhdGEuQW5ub3RhdGlvbnNFbnRyeRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARpqCg1Db3VudGVyU3RhdHVzEioKBWNvdW50GAEgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUSLQoIY2FwYWNpdHkYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRpLCgpMaXN0U3RhdHVzEg4KBnZhbHVlcxgBIAMoCRItCghjYXBhY2l0eRgCIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlGl0KDUNvdW50ZXJzRW50cnkSCwoDa2V5GAEgASgJEjsKBXZhbHVlGAIgASgLMiwuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuQ291bnRlclN0YXR1czoCOAEaVwoKTGlzdHNFbnRyeRILCgNrZXkYASABKAkSOAoFdmFsdWUYAiABKAsyKS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5MaXN0U3RhdHVzOgI4AUILCglfbWV0YWRhdGFCCwoJX3JlcGxheWVkQgkKB19yZWdpb25CCAoGX2VuZGVkQgkKB19sb2FkZWQinQEKEkNsdXN0ZXJFeHBsYW5hdGlvbhIPCgdjbHVzdGVyGAEgASgJEhMKBnJlZ2lvbhgCIAEoCUgAiAEBEhYKCWxhdGVuY3lNcxgDIAEoBUgBiAEBEg4KBnJlc3VsdBgEIAEoCRIUCgdtZXNzYWdlGAUgASgJSAKIAQFCCQoHX3JlZ2lvbkIMCgpfbGF0ZW5jeU1zQgoKCF9tZXNzYWdlIp4BChNTZWxlY3RvckV4cGxhbmF0aW9uEhIKCmNhbmRpZGF0ZXMYASABKAUSNwoHY2xhdXNlcxgCIAMoCzImLmFsbG9jYXRpb24uU2VsZWN0b3JFeHBsYW5hdGlvbi5DbGF1c2USDwoHbWF0Y2hlZBgDIAEoBRopCgZDbGF1c2USDgoGY2xhdXNlGAEgASgJEg8KB3JlbW92ZWQYAiABKAUinwEKE011bHRpQ2x1c3RlclNldHRpbmcSDwoHZW5hYmxlZBgBIAEoCBIxCg5wb2xpY3lTZWxlY3RvchgCIAEoCzIZLmFsbG9jYXRpb24uTGFiZWxTZWxlY3RvchItCglsYXRlbmNpZXMY6QcgAygLMhkuYWxsb2NhdGlvbi5QbGF5ZXJMYXRlbmN5EhUKDG1heExhdGVuY3lNcxjqByABKAUiRwoNUGxheWVyTGF0ZW5jeRIOCgZwbGF5ZXIYASABKAkSDgoGcmVnaW9uGAIgASgJEg8KAm1zGAMgASgFSACIAQFCBQoDX21zIt4BCglNZXRhUGF0Y2gSMQoGbGFiZWxzGAEgAygLMiEuYWxsb2NhdGlvbi5NZXRhUGF0Y2guTGFiZWxzRW50cnkSOwoLYW5ub3RhdGlvbnMYAiADKAsyJi5hbGxvY2F0aW9uLk1ldGFQYXRjaC5Bbm5vdGF0aW9uc0VudHJ5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIsIBCg1MYWJlbFNlbGVjdG9yEj8KC21hdGNoTGFiZWxzGAEgAygLMiouYWxsb2NhdGlvbi5MYWJlbFNlbGVjdG9yLk1hdGNoTGFiZWxzRW50cnkSPAoQbWF0Y2hFeHByZXNzaW9ucxjpByADKAsyIS5hbGxvY2F0aW9uLkxhYmVsTWF0Y2hFeHByZXNzaW9ucxoyChBNYXRjaExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEirwEKFUxhYmVsTWF0Y2hFeHByZXNzaW9ucxILCgNrZXkYASABKAkSPAoIb3BlcmF0b3IYAiABKA4yKi5hbGxvY2F0aW9uLkxhYmVsTWF0Y2hFeHByZXNzaW9ucy5PcGVyYXRvchIOCgZ2YWx1ZXMYAyADKAkiOwoIT3BlcmF0b3ISBgoCSW4QABIJCgVOb3RJbhABEgoKBkV4aXN0cxACEhAKDERvZXNOb3RFeGlzdBADIv4EChJHYW1lU2VydmVyU2VsZWN0b3ISRAoLbWF0Y2hMYWJlbHMYASADKAsyLy5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5NYXRjaExhYmVsc0VudHJ5EkcKD2dhbWVTZXJ2ZXJTdGF0ZRgCIAEoDjIuLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yLkdhbWVTZXJ2ZXJTdGF0ZRIrCgdwbGF5ZXJzGAMgASgLMhouYWxsb2NhdGlvbi5QbGF5ZXJTZWxlY3RvchI+Cghjb3VudGVycxgEIAMoCzIsLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yLkNvdW50ZXJzRW50cnkSOAoFbGlzdHMYBSADKAsyKS5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5MaXN0c0VudHJ5EjsKEG1hdGNoRXhwcmVzc2lvbnMYBiADKAsyIS5hbGxvY2F0aW9uLkxhYmVsTWF0Y2hFeHByZXNzaW9ucxoyChBNYXRjaExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaTAoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSKgoFdmFsdWUYAiABKAsyGy5hbGxvY2F0aW9uLkNvdW50ZXJTZWxlY3RvcjoCOAEaRgoKTGlzdHNFbnRyeRILCgNrZXkYASABKAkSJwoFdmFsdWUYAiABKAsyGC5hbGxvY2F0aW9uLkxpc3RTZWxlY3RvcjoCOAEiKwoPR2FtZVNlcnZlclN0YXRlEgkKBVJFQURZEAASDQoJQUxMT0NBVEVEEAEiPAoOUGxheWVyU2VsZWN0b3ISFAoMbWluQXZhaWxhYmxlGAEgASgEEhQKDG1heEF2YWlsYWJsZRgCIAEoBCJhCg9Db3VudGVyU2VsZWN0b3ISEAoIbWluQ291bnQYASABKAMSEAoIbWF4Q291bnQYAiABKAMSFAoMbWluQXZhaWxhYmxlGAMgASgDEhQKDG1heEF2YWlsYWJsZRgEIAEoAyJRCgxMaXN0U2VsZWN0b3ISFQoNY29udGFpbnNWYWx1ZRgBIAEoCRIUCgxtaW5BdmFpbGFibGUYAiABKAMSFAoMbWF4QXZhaWxhYmxlGAMgASgDIrIBCghQcmlvcml0eRInCgR0eXBlGAEgASgOMhkuYWxsb2NhdGlvbi5Qcmlvcml0eS5UeXBlEgsKA2tleRgCIAEoCRIpCgVvcmRlchgDIAEoDjIaLmFsbG9jYXRpb24uUHJpb3JpdHkuT3JkZXIiHQoEVHlwZRILCgdDb3VudGVyEAASCAoETGlzdBABIiYKBU9yZGVyEg0KCUFzY2VuZGluZxAAEg4KCkRlc2NlbmRpbmcQASKZAQoNQ291bnRlckFjdGlvbhIsCgZhY3Rpb24YASABKAsyHC5nb29nbGUucHJvdG9idWYuU3RyaW5nVmFsdWUSKwoGYW1vdW50GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUSLQoIY2FwYWNpdHkYAyABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZSJ6CgpMaXN0QWN0aW9uEhEKCWFkZFZhbHVlcxgBIAMoCRItCghjYXBhY2l0eRgCIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlEhQKDGRlbGV0ZVZhbHVlcxgDIAMoCRIUCgtob2xkU2Vjb25kcxjpByABKAUygAEKEUFsbG9jYXRpb25TZXJ2aWNlEmsKCEFsbG9jYXRlEh0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdBoeLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlIiCC0+STAho6ASoiFS9nYW1lc2VydmVyYWxsb2NhdGlvbkIOWgwuL2FsbG9jYXRpb25iBnByb3RvMw", [file_google_api_annotations, file_google_protobuf_wrappers]);
+  fileDesc("ChthbGxvY2F0aW9uL2FsbG9jYXRpb24ucHJvdG8SCmFsbG9jYXRpb24i1QkKEUFsbG9jYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRI8ChNtdWx0aUNsdXN0ZXJTZXR0aW5nGAIgASgLMh8uYWxsb2NhdGlvbi5NdWx0aUNsdXN0ZXJTZXR0aW5nEkYKGnJlcXVpcmVkR2FtZVNlcnZlclNlbGVjdG9yGAMgASgLMh4uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3JCAhgBEkgKHHByZWZlcnJlZEdhbWVTZXJ2ZXJTZWxlY3RvcnMYBCADKAsyHi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3RvckICGAESRAoKc2NoZWR1bGluZxgFIAEoDjIwLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QuU2NoZWR1bGluZ1N0cmF0ZWd5EigKCW1ldGFQYXRjaBgGIAEoCzIVLmFsbG9jYXRpb24uTWV0YVBhdGNoEicKCG1ldGFkYXRhGAcgASgLMhUuYWxsb2NhdGlvbi5NZXRhUGF0Y2gSOwoTZ2FtZVNlcnZlclNlbGVjdG9ycxgIIAMoCzIeLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yEigKCnByaW9yaXRpZXMYCSADKAsyFC5hbGxvY2F0aW9uLlByaW9yaXR5Ej0KCGNvdW50ZXJzGAogAygLMisuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5Db3VudGVyc0VudHJ5EjcKBWxpc3RzGAsgAygLMiguYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5MaXN0c0VudHJ5EiQKBHdhc20YDCABKAsyFi5hbGxvY2F0aW9uLldhc21Qb2xpY3kSEAoHZXhwbGFpbhjpByABKAgSFwoOaWRlbXBvdGVuY3lLZXkY6gcgASgJEhQKC3dhaXRTZWNvbmRzGOsHIAEoBRIcChNjbGFpbVRpbWVvdXRTZWNvbmRzGOwHIAEoBRIVCgxleGNsdXNpdmVLZXkY7QcgASgJEhAKB2NvbmZpcm0Y7gcgASgIEjoKEW9yaWdpbmFsU2VsZWN0b3JzGO8HIAMoCzIeLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yEhcKDmV4Y2x1ZGVTZXJ2ZXJzGPAHIAMoCRIQCgdtYXRjaElkGPEHIAEoCRIUCgtsb2FkU2Vjb25kcxjyByABKAUSQgoKcGFyYW1ldGVycxjzByADKAsyLS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXF1ZXN0LlBhcmFtZXRlcnNFbnRyeRpKCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRIoCgV2YWx1ZRgCIAEoCzIZLmFsbG9jYXRpb24uQ291bnRlckFjdGlvbjoCOAEaRAoKTGlzdHNFbnRyeRILCgNrZXkYASABKAkSJQoFdmFsdWUYAiABKAsyFi5hbGxvY2F0aW9uLkxpc3RBY3Rpb246AjgBGjEKD1BhcmFtZXRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjEKElNjaGVkdWxpbmdTdHJhdGVneRIKCgZQYWNrZWQQABIPCgtEaXN0cmlidXRlZBABIpwCChBVUkxDb25maWd1cmF0aW9uEikKA3VybBgBIAEoCzIcLmdvb2dsZS5wcm90b2J1Zi5TdHJpbmdWYWx1ZRI+CgdzZXJ2aWNlGAIgASgLMi0uYWxsb2NhdGlvbi5VUkxDb25maWd1cmF0aW9uLlNlcnZpY2VSZWZlcmVuY2USEAoIY2FCdW5kbGUYAyABKAwaigEKEFNlcnZpY2VSZWZlcmVuY2USEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSKgoEcGF0aBgDIAEoCzIcLmdvb2dsZS5wcm90b2J1Zi5TdHJpbmdWYWx1ZRIpCgRwb3J0GAQgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDMyVmFsdWUiNQoIV2FzbUZyb20SKQoDdXJsGAEgASgLMhwuYWxsb2NhdGlvbi5VUkxDb25maWd1cmF0aW9uIrMBCgpXYXNtUG9saWN5EhAKCGZ1bmN0aW9uGAEgASgJEjIKBmNvbmZpZxgCIAMoCzIiLmFsbG9jYXRpb24uV2FzbVBvbGljeS5Db25maWdFbnRyeRIiCgRmcm9tGAMgASgLMhQuYWxsb2NhdGlvbi5XYXNtRnJvbRIMCgRoYXNoGAQgASgJGi0KC0NvbmZpZ0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEisAsKEkFsbG9jYXRpb25SZXNwb25zZRIWCg5nYW1lU2VydmVyTmFtZRgCIAEoCRJCCgVwb3J0cxgDIAMoCzIzLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkdhbWVTZXJ2ZXJTdGF0dXNQb3J0Eg8KB2FkZHJlc3MYBCABKAkSSQoJYWRkcmVzc2VzGAggAygLMjYuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlclN0YXR1c0FkZHJlc3MSEAoIbm9kZU5hbWUYBSABKAkSDgoGc291cmNlGAYgASgJEkgKCG1ldGFkYXRhGAcgASgLMjEuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlck1ldGFkYXRhSACIAQESPgoIY291bnRlcnMYCSADKAsyLC5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5Db3VudGVyc0VudHJ5EjgKBWxpc3RzGAogAygLMikuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuTGlzdHNFbnRyeRI1CgtleHBsYW5hdGlvbhjpByADKAsyHy5hbGxvY2F0aW9uLlNlbGVjdG9yRXhwbGFuYXRpb24SFgoIcmVwbGF5ZWQY6gcgASgISAGIAQESFAoGcmVnaW9uGOsHIAEoCUgCiAEBEjEKCGNsdXN0ZXJzGOwHIAMoCzIeLmFsbG9jYXRpb24uQ2x1c3RlckV4cGxhbmF0aW9uEhMKBWVuZGVkGO0HIAEoCEgDiAEBEhQKBmxvYWRlZBjuByABKAhIBIgBARoyChRHYW1lU2VydmVyU3RhdHVzUG9ydBIMCgRuYW1lGAEgASgJEgwKBHBvcnQYAiABKAUaOAoXR2FtZVNlcnZlclN0YXR1c0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGp8CChJHYW1lU2VydmVyTWV0YWRhdGESTQoGbGFiZWxzGAEgAygLMj0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlck1ldGFkYXRhLkxhYmVsc0VudHJ5ElcKC2Fubm90YXRpb25zGAIgAygLMkIuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlck1ldGFkYXRhLkFubm90YXRpb25zRW50cnkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaagoNQ291bnRlclN0YXR1cxIqCgVjb3VudBgBIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlEi0KCGNhcGFjaXR5GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUaSwoKTGlzdFN0YXR1cxIOCgZ2YWx1ZXMYASADKAkSLQoIY2FwYWNpdHkYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRpdCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRI7CgV2YWx1ZRgCIAEoCzIsLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkNvdW50ZXJTdGF0dXM6AjgBGlcKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEjgKBXZhbHVlGAIgASgLMikuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuTGlzdFN0YXR1czoCOAFCCwoJX21ldGFkYXRhQgsKCV9yZXBsYXllZEIJCgdfcmVnaW9uQggKBl9lbmRlZEIJCgdfbG9hZGVkIp0BChJDbHVzdGVyRXhwbGFuYXRpb24SDwoHY2x1c3RlchgBIAEoCRITCgZyZWdpb24YAiABKAlIAIgBARIWCglsYXRlbmN5TXMYAyABKAVIAYgBARIOCgZyZXN1bHQYBCABKAkSFAoHbWVzc2FnZRgFIAEoCUgCiAEBQgkKB19yZWdpb25CDAoKX2xhdGVuY3lNc0IKCghfbWVzc2FnZSKeAQoTU2VsZWN0b3JFeHBsYW5hdGlvbhISCgpjYW5kaWRhdGVzGAEgASgFEjcKB2NsYXVzZXMYAiADKAsyJi5hbGxvY2F0aW9uLlNlbGVjdG9yRXhwbGFuYXRpb24uQ2xhdXNlEg8KB21hdGNoZWQYAyABKAUaKQoGQ2xhdXNlEg4KBmNsYXVzZRgBIAEoCRIPCgdyZW1vdmVkGAIgASgFIp8BChNNdWx0aUNsdXN0ZXJTZXR0aW5nEg8KB2VuYWJsZWQYASABKAgSMQoOcG9saWN5U2VsZWN0b3IYAiABKAsyGS5hbGxvY2F0aW9uLkxhYmVsU2VsZWN0b3ISLQoJbGF0ZW5jaWVzGOkHIAMoCzIZLmFsbG9jYXRpb24uUGxheWVyTGF0ZW5jeRIVCgxtYXhMYXRlbmN5TXMY6gcgASgFIkcKDVBsYXllckxhdGVuY3kSDgoGcGxheWVyGAEgASgJEg4KBnJlZ2lvbhgCIAEoCRIPCgJtcxgDIAEoBUgAiAEBQgUKA19tcyLeAQoJTWV0YVBhdGNoEjEKBmxhYmVscxgBIAMoCzIhLmFsbG9jYXRpb24uTWV0YVBhdGNoLkxhYmVsc0VudHJ5EjsKC2Fubm90YXRpb25zGAIgAygLMiYuYWxsb2NhdGlvbi5NZXRhUGF0Y2guQW5ub3RhdGlvbnNFbnRyeRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLCAQoNTGFiZWxTZWxlY3RvchI/CgttYXRjaExhYmVscxgBIAMoCzIqLmFsbG9jYXRpb24uTGFiZWxTZWxlY3Rvci5NYXRjaExhYmVsc0VudHJ5EjwKEG1hdGNoRXhwcmVzc2lvbnMY6QcgAygLMiEuYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMaMgoQTWF0Y2hMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIq8BChVMYWJlbE1hdGNoRXhwcmVzc2lvbnMSCwoDa2V5GAEgASgJEjwKCG9wZXJhdG9yGAIgASgOMiouYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMuT3BlcmF0b3ISDgoGdmFsdWVzGAMgAygJIjsKCE9wZXJhdG9yEgYKAkluEAASCQoFTm90SW4QARIKCgZFeGlzdHMQAhIQCgxEb2VzTm90RXhpc3QQAyL+BAoSR2FtZVNlcnZlclNlbGVjdG9yEkQKC21hdGNoTGFiZWxzGAEgAygLMi8uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuTWF0Y2hMYWJlbHNFbnRyeRJHCg9nYW1lU2VydmVyU3RhdGUYAiABKA4yLi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5HYW1lU2VydmVyU3RhdGUSKwoHcGxheWVycxgDIAEoCzIaLmFsbG9jYXRpb24uUGxheWVyU2VsZWN0b3ISPgoIY291bnRlcnMYBCADKAsyLC5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5Db3VudGVyc0VudHJ5EjgKBWxpc3RzGAUgAygLMikuYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuTGlzdHNFbnRyeRI7ChBtYXRjaEV4cHJlc3Npb25zGAYgAygLMiEuYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMaMgoQTWF0Y2hMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGkwKDUNvdW50ZXJzRW50cnkSCwoDa2V5GAEgASgJEioKBXZhbHVlGAIgASgLMhsuYWxsb2NhdGlvbi5Db3VudGVyU2VsZWN0b3I6AjgBGkYKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEicKBXZhbHVlGAIgASgLMhguYWxsb2NhdGlvbi5MaXN0U2VsZWN0b3I6AjgBIisKD0dhbWVTZXJ2ZXJTdGF0ZRIJCgVSRUFEWRAAEg0KCUFMTE9DQVRFRBABIjwKDlBsYXllclNlbGVjdG9yEhQKDG1pbkF2YWlsYWJsZRgBIAEoBBIUCgxtYXhBdmFpbGFibGUYAiABKAQiYQoPQ291bnRlclNlbGVjdG9yEhAKCG1pbkNvdW50GAEgASgDEhAKCG1heENvdW50GAIgASgDEhQKDG1pbkF2YWlsYWJsZRgDIAEoAxIUCgxtYXhBdmFpbGFibGUYBCABKAMiUQoMTGlzdFNlbGVjdG9yEhUKDWNvbnRhaW5zVmFsdWUYASABKAkSFAoMbWluQXZhaWxhYmxlGAIgASgDEhQKDG1heEF2YWlsYWJsZRgDIAEoAyKyAQoIUHJpb3JpdHkSJwoEdHlwZRgBIAEoDjIZLmFsbG9jYXRpb24uUHJpb3JpdHkuVHlwZRILCgNrZXkYAiABKAkSKQoFb3JkZXIYAyABKA4yGi5hbGxvY2F0aW9uLlByaW9yaXR5Lk9yZGVyIh0KBFR5cGUSCwoHQ291bnRlchAAEggKBExpc3QQASImCgVPcmRlchINCglBc2NlbmRpbmcQABIOCgpEZXNjZW5kaW5nEAEimQEKDUNvdW50ZXJBY3Rpb24SLAoGYWN0aW9uGAEgASgLMhwuZ29vZ2xlLnByb3RvYnVmLlN0cmluZ1ZhbHVlEisKBmFtb3VudBgCIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlEi0KCGNhcGFjaXR5GAMgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUiegoKTGlzdEFjdGlvbhIRCglhZGRWYWx1ZXMYASADKAkSLQoIY2FwYWNpdHkYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRIUCgxkZWxldGVWYWx1ZXMYAyADKAkSFAoLaG9sZFNlY29uZHMY6QcgASgFMoABChFBbGxvY2F0aW9uU2VydmljZRJrCghBbGxvY2F0ZRIdLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QaHi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZSIggtPkkwIaOgEqIhUvZ2FtZXNlcnZlcmFsbG9jYXRpb25CDloMLi9hbGxvY2F0aW9uYgZwcm90bzM", [file_google_api_annotations, file_google_protobuf_wrappers]);
 
 /**
  * @generated from message allocation.AllocationRequest
@@ -82,6 +82,13 @@ export type AllocationRequest = Message<"allocation.AllocationRequest"> & {
    * @generated from field: map<string, allocation.ListAction> lists = 11;
    */
   lists: { [key: string]: ListAction };
+
+  /**
+   * A plugin that changes the selected server in the same update. Needs the feature gate WasmAllocation.
+   *
+   * @generated from field: allocation.WasmPolicy wasm = 12;
+   */
+  wasm?: WasmPolicy | undefined;
 
   /**
    * Reports how many candidates each selector clause removed.
@@ -195,6 +202,122 @@ export const AllocationRequest_SchedulingStrategySchema: GenEnum<AllocationReque
   enumDesc(file_allocation_allocation, 0, 0);
 
 /**
+ * Has either url or service.
+ *
+ * @generated from message allocation.URLConfiguration
+ */
+export type URLConfiguration = Message<"allocation.URLConfiguration"> & {
+  /**
+   * @generated from field: google.protobuf.StringValue url = 1;
+   */
+  url?: string | undefined;
+
+  /**
+   * @generated from field: allocation.URLConfiguration.ServiceReference service = 2;
+   */
+  service?: URLConfiguration_ServiceReference | undefined;
+
+  /**
+   * The only trusted roots, as PEM.
+   *
+   * @generated from field: bytes caBundle = 3;
+   */
+  caBundle: Uint8Array;
+};
+
+/**
+ * Describes the message allocation.URLConfiguration.
+ * Use `create(URLConfigurationSchema)` to create a new message.
+ */
+export const URLConfigurationSchema: GenMessage<URLConfiguration> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 1);
+
+/**
+ * @generated from message allocation.URLConfiguration.ServiceReference
+ */
+export type URLConfiguration_ServiceReference = Message<"allocation.URLConfiguration.ServiceReference"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * @generated from field: google.protobuf.StringValue path = 3;
+   */
+  path?: string | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Int32Value port = 4;
+   */
+  port?: number | undefined;
+};
+
+/**
+ * Describes the message allocation.URLConfiguration.ServiceReference.
+ * Use `create(URLConfiguration_ServiceReferenceSchema)` to create a new message.
+ */
+export const URLConfiguration_ServiceReferenceSchema: GenMessage<URLConfiguration_ServiceReference> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 1, 0);
+
+/**
+ * @generated from message allocation.WasmFrom
+ */
+export type WasmFrom = Message<"allocation.WasmFrom"> & {
+  /**
+   * @generated from field: allocation.URLConfiguration url = 1;
+   */
+  url?: URLConfiguration | undefined;
+};
+
+/**
+ * Describes the message allocation.WasmFrom.
+ * Use `create(WasmFromSchema)` to create a new message.
+ */
+export const WasmFromSchema: GenMessage<WasmFrom> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 2);
+
+/**
+ * @generated from message allocation.WasmPolicy
+ */
+export type WasmPolicy = Message<"allocation.WasmPolicy"> & {
+  /**
+   * Default: allocate.
+   *
+   * @generated from field: string function = 1;
+   */
+  function: string;
+
+  /**
+   * @generated from field: map<string, string> config = 2;
+   */
+  config: { [key: string]: string };
+
+  /**
+   * @generated from field: allocation.WasmFrom from = 3;
+   */
+  from?: WasmFrom | undefined;
+
+  /**
+   * The module's SHA-256, in hexadecimal. If empty, the module is not verified.
+   *
+   * @generated from field: string hash = 4;
+   */
+  hash: string;
+};
+
+/**
+ * Describes the message allocation.WasmPolicy.
+ * Use `create(WasmPolicySchema)` to create a new message.
+ */
+export const WasmPolicySchema: GenMessage<WasmPolicy> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 3);
+
+/**
  * @generated from message allocation.AllocationResponse
  */
 export type AllocationResponse = Message<"allocation.AllocationResponse"> & {
@@ -293,7 +416,7 @@ export type AllocationResponse = Message<"allocation.AllocationResponse"> & {
  * Use `create(AllocationResponseSchema)` to create a new message.
  */
 export const AllocationResponseSchema: GenMessage<AllocationResponse> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1);
+  messageDesc(file_allocation_allocation, 4);
 
 /**
  * @generated from message allocation.AllocationResponse.GameServerStatusPort
@@ -315,7 +438,7 @@ export type AllocationResponse_GameServerStatusPort = Message<"allocation.Alloca
  * Use `create(AllocationResponse_GameServerStatusPortSchema)` to create a new message.
  */
 export const AllocationResponse_GameServerStatusPortSchema: GenMessage<AllocationResponse_GameServerStatusPort> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1, 0);
+  messageDesc(file_allocation_allocation, 4, 0);
 
 /**
  * @generated from message allocation.AllocationResponse.GameServerStatusAddress
@@ -337,7 +460,7 @@ export type AllocationResponse_GameServerStatusAddress = Message<"allocation.All
  * Use `create(AllocationResponse_GameServerStatusAddressSchema)` to create a new message.
  */
 export const AllocationResponse_GameServerStatusAddressSchema: GenMessage<AllocationResponse_GameServerStatusAddress> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1, 1);
+  messageDesc(file_allocation_allocation, 4, 1);
 
 /**
  * @generated from message allocation.AllocationResponse.GameServerMetadata
@@ -359,7 +482,7 @@ export type AllocationResponse_GameServerMetadata = Message<"allocation.Allocati
  * Use `create(AllocationResponse_GameServerMetadataSchema)` to create a new message.
  */
 export const AllocationResponse_GameServerMetadataSchema: GenMessage<AllocationResponse_GameServerMetadata> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1, 2);
+  messageDesc(file_allocation_allocation, 4, 2);
 
 /**
  * @generated from message allocation.AllocationResponse.CounterStatus
@@ -381,7 +504,7 @@ export type AllocationResponse_CounterStatus = Message<"allocation.AllocationRes
  * Use `create(AllocationResponse_CounterStatusSchema)` to create a new message.
  */
 export const AllocationResponse_CounterStatusSchema: GenMessage<AllocationResponse_CounterStatus> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1, 3);
+  messageDesc(file_allocation_allocation, 4, 3);
 
 /**
  * @generated from message allocation.AllocationResponse.ListStatus
@@ -403,7 +526,7 @@ export type AllocationResponse_ListStatus = Message<"allocation.AllocationRespon
  * Use `create(AllocationResponse_ListStatusSchema)` to create a new message.
  */
 export const AllocationResponse_ListStatusSchema: GenMessage<AllocationResponse_ListStatus> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 1, 4);
+  messageDesc(file_allocation_allocation, 4, 4);
 
 /**
  * @generated from message allocation.ClusterExplanation
@@ -444,7 +567,7 @@ export type ClusterExplanation = Message<"allocation.ClusterExplanation"> & {
  * Use `create(ClusterExplanationSchema)` to create a new message.
  */
 export const ClusterExplanationSchema: GenMessage<ClusterExplanation> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 2);
+  messageDesc(file_allocation_allocation, 5);
 
 /**
  * @generated from message allocation.SelectorExplanation
@@ -471,7 +594,7 @@ export type SelectorExplanation = Message<"allocation.SelectorExplanation"> & {
  * Use `create(SelectorExplanationSchema)` to create a new message.
  */
 export const SelectorExplanationSchema: GenMessage<SelectorExplanation> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 3);
+  messageDesc(file_allocation_allocation, 6);
 
 /**
  * @generated from message allocation.SelectorExplanation.Clause
@@ -493,7 +616,7 @@ export type SelectorExplanation_Clause = Message<"allocation.SelectorExplanation
  * Use `create(SelectorExplanation_ClauseSchema)` to create a new message.
  */
 export const SelectorExplanation_ClauseSchema: GenMessage<SelectorExplanation_Clause> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 3, 0);
+  messageDesc(file_allocation_allocation, 6, 0);
 
 /**
  * @generated from message allocation.MultiClusterSetting
@@ -529,7 +652,7 @@ export type MultiClusterSetting = Message<"allocation.MultiClusterSetting"> & {
  * Use `create(MultiClusterSettingSchema)` to create a new message.
  */
 export const MultiClusterSettingSchema: GenMessage<MultiClusterSetting> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 4);
+  messageDesc(file_allocation_allocation, 7);
 
 /**
  * All fields are required.
@@ -562,7 +685,7 @@ export type PlayerLatency = Message<"allocation.PlayerLatency"> & {
  * Use `create(PlayerLatencySchema)` to create a new message.
  */
 export const PlayerLatencySchema: GenMessage<PlayerLatency> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 5);
+  messageDesc(file_allocation_allocation, 8);
 
 /**
  * @generated from message allocation.MetaPatch
@@ -584,7 +707,7 @@ export type MetaPatch = Message<"allocation.MetaPatch"> & {
  * Use `create(MetaPatchSchema)` to create a new message.
  */
 export const MetaPatchSchema: GenMessage<MetaPatch> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 6);
+  messageDesc(file_allocation_allocation, 9);
 
 /**
  * @generated from message allocation.LabelSelector
@@ -606,7 +729,7 @@ export type LabelSelector = Message<"allocation.LabelSelector"> & {
  * Use `create(LabelSelectorSchema)` to create a new message.
  */
 export const LabelSelectorSchema: GenMessage<LabelSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 7);
+  messageDesc(file_allocation_allocation, 10);
 
 /**
  * @generated from message allocation.LabelMatchExpressions
@@ -633,7 +756,7 @@ export type LabelMatchExpressions = Message<"allocation.LabelMatchExpressions"> 
  * Use `create(LabelMatchExpressionsSchema)` to create a new message.
  */
 export const LabelMatchExpressionsSchema: GenMessage<LabelMatchExpressions> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 8);
+  messageDesc(file_allocation_allocation, 11);
 
 /**
  * @generated from enum allocation.LabelMatchExpressions.Operator
@@ -669,7 +792,7 @@ export type LabelMatchExpressions_Operator = (typeof LabelMatchExpressions_Opera
  * Describes the enum allocation.LabelMatchExpressions.Operator.
  */
 export const LabelMatchExpressions_OperatorSchema: GenEnum<LabelMatchExpressions_Operator> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 8, 0);
+  enumDesc(file_allocation_allocation, 11, 0);
 
 /**
  * @generated from message allocation.GameServerSelector
@@ -711,7 +834,7 @@ export type GameServerSelector = Message<"allocation.GameServerSelector"> & {
  * Use `create(GameServerSelectorSchema)` to create a new message.
  */
 export const GameServerSelectorSchema: GenMessage<GameServerSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 9);
+  messageDesc(file_allocation_allocation, 12);
 
 /**
  * @generated from enum allocation.GameServerSelector.GameServerState
@@ -737,7 +860,7 @@ export type GameServerSelector_GameServerState = (typeof GameServerSelector_Game
  * Describes the enum allocation.GameServerSelector.GameServerState.
  */
 export const GameServerSelector_GameServerStateSchema: GenEnum<GameServerSelector_GameServerState> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 9, 0);
+  enumDesc(file_allocation_allocation, 12, 0);
 
 /**
  * @generated from message allocation.PlayerSelector
@@ -759,7 +882,7 @@ export type PlayerSelector = Message<"allocation.PlayerSelector"> & {
  * Use `create(PlayerSelectorSchema)` to create a new message.
  */
 export const PlayerSelectorSchema: GenMessage<PlayerSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 10);
+  messageDesc(file_allocation_allocation, 13);
 
 /**
  * A maximum of 0 means no limit, here and in ListSelector.
@@ -793,7 +916,7 @@ export type CounterSelector = Message<"allocation.CounterSelector"> & {
  * Use `create(CounterSelectorSchema)` to create a new message.
  */
 export const CounterSelectorSchema: GenMessage<CounterSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 11);
+  messageDesc(file_allocation_allocation, 14);
 
 /**
  * @generated from message allocation.ListSelector
@@ -820,7 +943,7 @@ export type ListSelector = Message<"allocation.ListSelector"> & {
  * Use `create(ListSelectorSchema)` to create a new message.
  */
 export const ListSelectorSchema: GenMessage<ListSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 12);
+  messageDesc(file_allocation_allocation, 15);
 
 /**
  * @generated from message allocation.Priority
@@ -847,7 +970,7 @@ export type Priority = Message<"allocation.Priority"> & {
  * Use `create(PrioritySchema)` to create a new message.
  */
 export const PrioritySchema: GenMessage<Priority> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 13);
+  messageDesc(file_allocation_allocation, 16);
 
 /**
  * @generated from enum allocation.Priority.Type
@@ -873,7 +996,7 @@ export type Priority_Type = (typeof Priority_Type)[keyof typeof Priority_Type] |
  * Describes the enum allocation.Priority.Type.
  */
 export const Priority_TypeSchema: GenEnum<Priority_Type> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 13, 0);
+  enumDesc(file_allocation_allocation, 16, 0);
 
 /**
  * @generated from enum allocation.Priority.Order
@@ -899,7 +1022,7 @@ export type Priority_Order = (typeof Priority_Order)[keyof typeof Priority_Order
  * Describes the enum allocation.Priority.Order.
  */
 export const Priority_OrderSchema: GenEnum<Priority_Order> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 13, 1);
+  enumDesc(file_allocation_allocation, 16, 1);
 
 /**
  * @generated from message allocation.CounterAction
@@ -928,7 +1051,7 @@ export type CounterAction = Message<"allocation.CounterAction"> & {
  * Use `create(CounterActionSchema)` to create a new message.
  */
 export const CounterActionSchema: GenMessage<CounterAction> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 14);
+  messageDesc(file_allocation_allocation, 17);
 
 /**
  * @generated from message allocation.ListAction
@@ -963,7 +1086,7 @@ export type ListAction = Message<"allocation.ListAction"> & {
  * Use `create(ListActionSchema)` to create a new message.
  */
 export const ListActionSchema: GenMessage<ListAction> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 15);
+  messageDesc(file_allocation_allocation, 18);
 
 /**
  * @generated from service allocation.AllocationService
