@@ -103,7 +103,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 // If that fails, a confirmation keeps them all.
 func (c *call) reportDelivery(ctx context.Context, body *responseBody, e *endpoint) {
 	c.resolve(e)
-	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.hasKeys() {
+	if !c.isMatch || c.isDryRun || c.confirms != "" || len(c.unknown) == 0 || !e.hasKeys() {
 		return
 	}
 	annotations := body.Metadata.Annotations
@@ -304,7 +304,8 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	body, path := maps.Clone(c.body), allocationPath+"?fieldValidation=Strict"
 	if c.isDryRun {
 		path += "&dryRun=All"
-	} else if hasKeys {
+	}
+	if hasKeys {
 		body["idempotencyKey"] = encode(c.key)
 	}
 	if excludes {

@@ -7,7 +7,6 @@ package allocator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -113,36 +112,32 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	call.startAtHome(ctx, request, lastSource)
 	body, source, err := call.run(ctx)
 	if err != nil {
-		if trail := call.trail; p.isMatch && len(trail.endpoints) > 0 {
+		if trail := call.trail; p.isMatch && !p.isDryRun && len(trail.endpoints) > 0 {
 			c.matches.set(p.identity, &trail)
 		}
 		return nil, err
 	}
-	if p.isMatch {
+	if p.isMatch && !p.isDryRun {
 		server := &knownServer{body.GameServerName, body.Region, source, len(call.unknown) > 0}
 		c.matches.set(p.identity, &placement{endpoints: []*endpoint{source}, key: call.key, server: server})
 	}
 	allocation := body.toAllocation(source.url)
 	allocation.Namespace, allocation.MatchID, allocation.World = cmp.Or(request.Namespace, c.namespace), request.MatchID, request.World
-	allocation.confirm = func(context.Context) error { return nil }
-	if request.ClaimTimeout > 0 && !request.DryRun {
+	switch name := allocation.MatchName(); {
+	case request.ClaimTimeout <= 0 || request.DryRun:
+		allocation.confirm = func(context.Context) error { return nil }
+	case name.MatchUID != "" && source.has("matches"):
+		// The key may by now belong to a rematch on the same server.
+		allocation.confirm = func(ctx context.Context) error { return c.Confirm(ctx, name) }
+	default:
 		p.key, p.confirms, p.needs, p.replaces, p.wait, p.load = call.key, allocation.Name, []string{"confirm"}, nil, 0, 0
 		if !c.sameCluster {
 			endpoints = []*endpoint{source}
 		}
-		name := allocation.MatchName()
 		allocation.confirm = func(ctx context.Context) error {
 			confirmation := c.newCall(ctx, p, endpoints, sameCluster)
 			confirmation.budget = c.matchBudget
 			_, _, err := confirmation.run(ctx)
-			// A match outlasts its key.
-			if refusal, ok := errors.AsType[*Error](err); ok && refusal.Reason == "UNKNOWN_KEY" && name.MatchUID != "" && source.has("matches") {
-				rest, cancel := context.WithDeadline(ctx, confirmation.deadline)
-				defer cancel()
-				if second := c.Confirm(rest, name); !errors.Is(second, ErrMatchNotFound) {
-					return second
-				}
-			}
 			return err
 		}
 	}

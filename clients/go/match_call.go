@@ -132,7 +132,33 @@ func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]
 		}
 		answers = append(answers, more...)
 	}
+	if names := tiedServers(answers); len(names) > 1 && q.asksAll() && (q.method == "get" || q.method == "resolve") {
+		message := fmt.Sprintf("the match runs on game servers %s: name one, or end the other", strings.Join(names, " and "))
+		return nil, &Error{Kind: ErrInvalidRequest, Reason: "INVALID_REQUEST", Message: message}
+	}
 	return slices.MinFunc(answers, bestFirst), nil
+}
+
+// tiedServers returns the names of the running servers with the highest generation. Nothing shows which of them has the players.
+func tiedServers(answers []*answer) []string {
+	// The key is the match's UID, because several URLs may lead to one server.
+	names, highest := map[string]string{}, 0
+	for _, a := range answers {
+		servers := a.Servers
+		if len(servers) == 0 {
+			servers = []responseBody{*a.responseBody}
+		}
+		for _, each := range servers {
+			if (each.State != "Running" && each.State != "Loading") || each.Generation < highest {
+				continue
+			}
+			if each.Generation > highest {
+				clear(names)
+			}
+			names[each.MatchUID], highest = each.GameServerName, each.Generation
+		}
+	}
+	return slices.Sorted(maps.Values(names))
 }
 
 // outrankLeaked raises the generation if all current servers were leaked by a call whose match is over.

@@ -134,7 +134,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 		p.readySelectors = encode(ready)
 	}
 	// Players may come back to a world, and a replay would not admit them again.
-	if p.isMatch = r.MatchID != "" && !p.isWorld && !r.DryRun; !p.isMatch {
+	if p.isMatch = r.MatchID != "" && !p.isWorld; !p.isMatch {
 		p.identity = rand.Text()
 	}
 	p.key = digest(p.identity)

@@ -46,7 +46,7 @@ type Request struct {
 	// Scheduling is "Packed", the default, or "Distributed".
 	Scheduling string
 	Priorities []Priority
-	// DryRun returns the server that would be chosen, and allocates nothing.
+	// DryRun returns the server that the call would get, and allocates nothing.
 	DryRun bool
 }
 

@@ -190,6 +190,10 @@ func (m *FleetManager) endUnlessJoined(ctx context.Context, request allocator.Re
 	id := request.MatchID
 	if m.settings.hasSeats {
 		match, err := m.client.GetMatch(ctx, m.nameOf(id))
+		servers := []*allocator.Match{match}
+		if isTie(err) {
+			servers, err = m.tiedServers(ctx, id)
+		}
 		if errors.Is(err, ErrNotFound) {
 			return false, nil
 		} else if err != nil {
@@ -198,8 +202,10 @@ func (m *FleetManager) endUnlessJoined(ctx context.Context, request allocator.Re
 		hasJoined := func(seat string) bool {
 			return m.settings.isTicket(id, seat) && !slices.Contains(ticketsOf(request), seat)
 		}
-		if slices.ContainsFunc(match.Lists[seatList].Values, hasJoined) {
-			return true, nil
+		for _, server := range servers {
+			if slices.ContainsFunc(server.Lists[seatList].Values, hasJoined) {
+				return true, nil
+			}
 		}
 	}
 	result, err := m.client.EndMatch(ctx, m.nameOf(id))

@@ -27,6 +27,8 @@ func (m *FleetManager) Join(ctx context.Context, id string, userIds []string, me
 	}
 	match, r, err := m.find(ctx, id)
 	switch {
+	case isTie(err):
+		return nil, fmt.Errorf("%w: %w", ErrNotJoinable, err)
 	case err != nil:
 		return nil, err
 	case r.IsPrivate && ctx.Value(allowPrivateKey{}) == nil && !(m.settings.allowsRejoin && r.hasMembers(userIds)):

@@ -86,6 +86,8 @@ func (m *FleetManager) Delete(ctx context.Context, id string) error {
 	name, err := m.serverOf(ctx, id)
 	if errors.Is(err, ErrEnded) {
 		return nil
+	} else if isTie(err) {
+		return m.endTied(ctx, id)
 	} else if err != nil {
 		return err
 	}
@@ -97,18 +99,48 @@ func (m *FleetManager) Delete(ctx context.Context, id string) error {
 	return err
 }
 
-// serverOf names the server that Create has stored, or else the match's current one.
-func (m *FleetManager) serverOf(ctx context.Context, id string) (allocator.MatchName, error) {
+// tiedServers lists the servers of a match that has no single current one.
+func (m *FleetManager) tiedServers(ctx context.Context, id string) ([]*allocator.Match, error) {
+	return m.client.ListMatches(ctx, allocator.MatchFilter{Fleet: m.settings.fleet, Labels: map[string]string{"match": id}, IncludeValues: true})
+}
+
+// endTied ends those of the tied servers that Create has taken.
+func (m *FleetManager) endTied(ctx context.Context, id string) error {
+	matches, err := m.tiedServers(ctx, id)
+	for _, match := range matches {
+		if r := recordOf(match); r != nil && r.ID == id {
+			_, failure := m.client.EndMatch(ctx, match.MatchName())
+			err = errors.Join(err, failure)
+		}
+	}
+	return err
+}
+
+// storedServer names the server that Create has stored. Only a manager with an end handler stores one.
+func (m *FleetManager) storedServer(id string) (allocator.MatchName, bool) {
 	if ends := m.ends.Load(); ends != nil && !m.isUndelivered(id) {
 		if stored := ends.open.get(id); stored != nil && stored.MatchUID != "" {
-			return stored.allocation().MatchName(), nil
+			return stored.allocation().MatchName(), true
 		}
+	}
+	return allocator.MatchName{}, false
+}
+
+// serverOf names the server that Create has stored, or else the match's current one.
+func (m *FleetManager) serverOf(ctx context.Context, id string) (allocator.MatchName, error) {
+	if name, ok := m.storedServer(id); ok {
+		return name, nil
 	}
 	match, _, err := m.find(ctx, id)
 	if err != nil {
 		return allocator.MatchName{}, err
 	}
 	return match.MatchName(), nil
+}
+
+// isTie reports whether a lookup found two servers with an equal claim to the ID. Nothing else is invalid about a valid ID with its fleet.
+func isTie(err error) bool {
+	return reasonOf(err) == "INVALID_REQUEST"
 }
 
 // find returns a match that Create has delivered, and that has not ended.
@@ -119,6 +151,9 @@ func (m *FleetManager) find(ctx context.Context, id string) (*allocator.Match, *
 		return nil, nil, notFound
 	}
 	match, err := m.client.GetMatch(ctx, m.nameOf(id))
+	if name, ok := m.storedServer(id); ok && isTie(err) {
+		match, err = m.client.GetMatch(ctx, name)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -26,6 +26,7 @@ test("mistakes that only JavaScript allows are refused before anything is sent",
   const cases: [object, string][] = [
     [{ matchID: "m" }, 'no field "matchID"'],
     [{ matchId: "" }, "matchId must be a non-empty string"],
+    [{ region: "" }, "region must be a non-empty string"],
     [{ matchId: 17 }, "matchId must be a non-empty string: 17"],
     [{ seats: { players: ["p"], hold: 5 } }, 'seats has no field "hold"'],
     [{ counters: { rooms: { action: "Increment", amount: 2 ** 53 } } }, "amount must be a safe integer or a bigint"],

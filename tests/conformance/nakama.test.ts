@@ -22,6 +22,8 @@ const FLEETS = [
   fleet("pages", 4),
   fleet("claims", 2, SEATS),
   fleet("ends", 2, SEATS),
+  fleet("tied", 2, SEATS),
+  fleet("tied-lost", 2, SEATS),
   ...["defaults", "next", "lost", "late", "unstored", "undeleted", "refused", "rejoin", "largest"].map((name) =>
     fleet(name, 1),
   ),

@@ -56,7 +56,7 @@ public sealed record AllocateRequest
     public Scheduling? Scheduling { get; init; }
     public IReadOnlyList<Priority>? Priorities { get; init; }
 
-    /// <summary>Returns the server that would be chosen, and allocates nothing.</summary>
+    /// <summary>Returns the server that the call would get, and allocates nothing.</summary>
     public bool DryRun { get; init; }
 
     /// <summary>For the whole call, with its retries. Default: the client's Timeout, plus Wait and three times Load.</summary>

@@ -70,8 +70,14 @@ public sealed class AllocatorClient : IDisposable
             Confirm = async (timeout, cancellation) =>
             {
                 if (!plan.Needs.Contains("claim") || plan.IsDryRun) return;
+                // The key may by now belong to a rematch on the same server.
+                if (allocation.MatchUid != "" && endpoint.Has("matches"))
+                {
+                    await ConfirmAsync(allocation, timeout, cancellation).ConfigureAwait(false);
+                    return;
+                }
                 var replicas = options.SameCluster ? endpoints : [endpoint];
-                await ConfirmResultAsync(allocation, endpoint, confirmation, Context(replicas, sameCluster, timeout, cancellation)).ConfigureAwait(false);
+                await new Call(confirmation, Context(replicas, sameCluster, timeout, cancellation)).RunAsync().ConfigureAwait(false);
             },
         };
     }
@@ -235,33 +241,14 @@ public sealed class AllocatorClient : IDisposable
             ("includeValues", request.IncludeValues), ("freeSeats", freeSeats), ("list", list), ("pageSize", request.PageSize), ("pageToken", pageToken));
     }
 
-    private async Task ConfirmResultAsync(Allocation result, Endpoint source, Plan confirmation, CallContext context)
-    {
-        var deadline = Clock.NowMs + context.TimeoutMs;
-        try
-        {
-            await new Call(confirmation, context).RunAsync().ConfigureAwait(false);
-        }
-        catch (AllocatorException error) when (error.Reason == "UNKNOWN_KEY" && result.MatchUid != "" && source.Has("matches"))
-        {
-            // A match outlasts its key.
-            try
-            {
-                await ConfirmAsync(result, TimeSpan.FromMilliseconds(Math.Max(1, deadline - Clock.NowMs)), context.Cancellation).ConfigureAwait(false);
-            }
-            catch (MatchNotFoundException)
-            {
-                throw error;
-            }
-        }
-    }
-
     /// <summary>The allocator checks that the fields name one match.</summary>
     private async Task<(Body Body, Endpoint Endpoint)> AskAsync(
         string method, MatchName match, TimeSpan? timeout, CancellationToken cancellationToken, Seats? seats = null)
     {
         ArgumentNullException.ThrowIfNull(match);
-        var (@namespace, fleet, matchId, world, region) = (match.Namespace ?? options.Namespace, match.Fleet, match.MatchId, match.World, match.Region);
+        var (@namespace, fleet, matchId, world) = (match.Namespace ?? options.Namespace, match.Fleet, match.MatchId, match.World);
+        // A result's region is empty unless its request had several clusters.
+        var region = match.Region == "" ? null : match.Region;
         CheckNames(("Namespace", @namespace), ("Fleet", fleet), ("MatchId", matchId), ("World", world), ("Region", region));
         CheckNames(("Name", match.Name), ("MatchUid", match.MatchUid));
         var isExact = match.MatchUid is not null;
@@ -294,7 +281,7 @@ public sealed class AllocatorClient : IDisposable
 
     private void Remember(Plan plan, Trail? trail)
     {
-        if (!plan.IsMatch || trail is null) return;
+        if (!plan.IsMatch || plan.IsDryRun || trail is null) return;
         lock (matches)
         {
             if (!matches.ContainsKey(plan.Identity)) matchesByAge.Enqueue(plan.Identity);

@@ -112,7 +112,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private async Task ReportDeliveryAsync(Body body, Endpoint endpoint)
     {
         Resolve(endpoint);
-        if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.HasKeys) return;
+        if (!plan.IsMatch || plan.IsDryRun || plan.Confirms is not null || unknown.Count == 0 || !endpoint.HasKeys) return;
         var mark = Json.Object(
             ("namespace", JsonNode.Parse(plan.Body)!["namespace"]!.DeepClone()),
             ("matchId", body.Metadata?.Annotations?.GetValueOrDefault("match")),
@@ -252,7 +252,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     {
         var body = JsonNode.Parse((key.IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
         if (plan.Replaces.Count > 0 && canExclude) body["excludeServers"] = Json.ToNode(plan.Replaces);
-        if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key.Value;
+        if (hasKeys) body["idempotencyKey"] = key.Value;
         if (waitSeconds > 0) body["waitSeconds"] = waitSeconds;
         if (plan.Confirms is not null) body["confirm"] = true;
         var path = $"{Exchange.AllocationPath}?fieldValidation=Strict{(plan.IsDryRun ? "&dryRun=All" : "")}";

@@ -65,7 +65,21 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         if (own is not null && !isReplaced && (method != "get" || own.FollowsFailover)) known.Add(own);
         foreach (var server in known)
             if (!answers.Exists(each => each.Body.GameServerName == server.Name)) await AskAtHomeAsync(server).ConfigureAwait(false);
+        if (method is "get" or "resolve" && AsksAll) RefuseTie();
         return Best;
+    }
+
+    /// <summary>Nothing shows which of two servers with the highest generation has the players.</summary>
+    private void RefuseTie()
+    {
+        static Body.ServerBody[] ServersOf(Body body) =>
+            body.Servers ?? [new(body.State?.ToString(), body.GameServerName, body.MatchUid, body.Generation, body.Nonce)];
+        var running = answers.SelectMany(each => ServersOf(each.Body)).Where(each => each.State is "Running" or "Loading");
+        var highest = running.GroupBy(each => each.Generation).MaxBy(each => each.Key) ?? Enumerable.Empty<Body.ServerBody>();
+        // Several URLs may lead to one server.
+        var names = highest.DistinctBy(each => each.MatchUid).Select(each => each.GameServerName).Order(StringComparer.Ordinal).ToList();
+        if (names.Count > 1)
+            throw new InvalidRequestException($"the match runs on game servers {string.Join(" and ", names)}: name one, or end the other") { Reason = "INVALID_REQUEST" };
     }
 
     /// <summary>Asks only the cluster of a known server. Throws if that is unreachable.</summary>
@@ -101,7 +115,8 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         var lookup = new MatchCall("resolve", request, brief) { RetriesUnavailable = false, Early = early };
         try
         {
-            var (best, _) = await lookup.RunAsync().ConfigureAwait(false);
+            await lookup.AskClustersAsync().ConfigureAwait(false);
+            var (best, _) = lookup.Best;
             if (IsFound(best)) current = best;
             var highest = lookup.answers.Where(each => IsFound(each.Body) && each.Body.Generation == best.Generation);
             // An ended match has a nonce if its call returned it after a failover. It outranks the servers that the call has leaked.

@@ -67,7 +67,7 @@ internal sealed record Plan
         ReadyBody = world is null && ready.Length > 0 ? body.ToJsonString() : null;
 
         // Players may come back to a world, and a replay would not admit them again.
-        IsMatch = matchId is not null && world is null && !request.DryRun;
+        IsMatch = matchId is not null && world is null;
         Identity = IsMatch ? IdentityOf(@namespace, fleet, matchId) : Guid.NewGuid().ToString();
         Key = Digest(Identity);
         (IsWorld, IsDryRun) = (world is not null, request.DryRun);

@@ -191,9 +191,9 @@ export class Call {
 
   /** After a failover, tells the allocator which of the match's servers the players get. If that fails, a confirmation keeps them all. */
   async #reportDelivery({ body: { gameServerName, metadata }, endpoint }: Result): Promise<void> {
-    const { isMatch, confirms, names, replaces } = this.#plan;
+    const { isMatch, isDryRun, confirms, names, replaces } = this.#plan;
     this.#resolve(endpoint);
-    if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasKeys) return;
+    if (!isMatch || isDryRun || confirms || this.#unknown.size === 0 || !endpoint.hasKeys) return;
     const matchUid = metadata?.annotations?.["stadion.dev/match-id"];
     const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: REPLACEMENT * replaces.length + 1 });
     const limitMs = Math.max(1, Math.min(FIRST_ATTEMPT_MS / 2, this.#remainingMs));
@@ -340,7 +340,7 @@ export class Call {
     const additions = {
       ...(this.#key.isReadyOnly && { gameServerSelectors: readySelectors }),
       excludeServers: replaces.length > 0 && endpoint.canExclude ? replaces : undefined,
-      idempotencyKey: endpoint.hasKeys && !isDryRun ? this.#key.value : undefined,
+      idempotencyKey: endpoint.hasKeys ? this.#key.value : undefined,
       waitSeconds: waitSeconds || undefined,
       confirm: confirms ? true : undefined,
     };

@@ -3,7 +3,7 @@ import { Call, type CallContext, MAX_LOADS, type Trail } from "./call.ts";
 import { type CredentialOptions, Credentials } from "./credentials.ts";
 import { EndWatch } from "./end-watch.ts";
 import { Endpoint } from "./endpoint.ts";
-import { AllocatorError, MatchNotFoundError, UnavailableError } from "./errors.ts";
+import { AllocatorError, UnavailableError } from "./errors.ts";
 import { join } from "./join-call.ts";
 import { type Answer, askClusters, askForMatch, type Question } from "./match-call.ts";
 import type { Allocators } from "./match-check.ts";
@@ -94,6 +94,8 @@ export class AllocatorClient {
     this.#remember(plan, { endpoints: [endpoint], key, isUnknown: false, server });
     const result: Allocation = toAllocation(body, endpoint.url, plan, async (options = {}) => {
       if (!plan.needs.includes("claim") || plan.isDryRun) return;
+      // The key may by now belong to a rematch on the same server.
+      if (result.matchUid && endpoint.features.includes("matches")) return this.confirm(result, options);
       const changes = {
         key,
         confirms: body.gameServerName,
@@ -103,15 +105,7 @@ export class AllocatorClient {
         loadSeconds: 0,
       };
       const context = this.#context(this.#sameCluster ? this.#endpoints : [endpoint], sameCluster, options);
-      const deadline = performance.now() + context.timeoutMs;
-      await new Call({ ...plan, ...changes }, context).run().catch(async (error: unknown) => {
-        // A match outlasts its key.
-        const hasExpired = error instanceof AllocatorError && error.reason === "UNKNOWN_KEY";
-        if (!hasExpired || !result.matchUid || !endpoint.features.includes("matches")) throw error;
-        await this.confirm(result, { ...options, timeoutMs: Math.max(1, deadline - performance.now()) }).catch(
-          (cause: unknown) => Promise.reject(cause instanceof MatchNotFoundError ? error : cause),
-        );
-      });
+      await new Call({ ...plan, ...changes }, context).run();
     });
     return result;
   }
@@ -255,8 +249,8 @@ export class AllocatorClient {
     return this.#endpoints.slice(0, 1);
   }
 
-  #remember({ isMatch, identity }: Plan, trail: Trail | undefined): void {
-    if (isMatch && trail && this.#matches.set(identity, trail).size > MAX_MATCHES)
+  #remember({ isMatch, isDryRun, identity }: Plan, trail: Trail | undefined): void {
+    if (isMatch && !isDryRun && trail && this.#matches.set(identity, trail).size > MAX_MATCHES)
       this.#matches.delete(this.#matches.keys().next().value ?? "");
   }
 

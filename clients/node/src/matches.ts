@@ -11,7 +11,8 @@ export function toMatchRequest(match: MatchName, defaultNamespace: string): obje
   // A result has other fields, and empty ones. Elsewhere they are mistakes that would widen the request.
   if (!(name && endpoint)) {
     refuseUnknown(unknown, "the match");
-    checkNames({ namespace, fleet, matchId, world, region, name, matchUid });
+    // A result's region is empty unless its request had several clusters.
+    checkNames({ namespace, fleet, matchId, world, region: region === "" ? undefined : region, name, matchUid });
   }
   // Without it, the request would also name the world's next session on that server.
   check(

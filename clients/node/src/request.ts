@@ -121,7 +121,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
       : undefined,
   };
   // Players may come back to a world, and a replay would not admit them again.
-  const isMatch = Boolean(matchId && !world && !dryRun);
+  const isMatch = Boolean(matchId && !world);
   const identity = isMatch ? identityOf(namespace, fleet, matchId) : randomUUID();
   const uses = {
     holds: Object.values(body.lists ?? {}).some((list) => "holdSeconds" in list),

@@ -97,7 +97,7 @@ export interface AllocateRequest extends CallOptions {
     readonly key: string;
     readonly order?: "Ascending" | "Descending";
   }[];
-  /** Returns the server that would be chosen, and allocates nothing. */
+  /** Returns the server that the call would get, and allocates nothing. */
   readonly dryRun?: boolean;
 }
 

@@ -6,10 +6,12 @@ import { shown } from "#api/meta/quote.ts";
 import type { StatusReason } from "#api/meta/status.ts";
 import {
   type JoinMatchRequest,
+  type Match,
   type MatchRequest,
   MatchRequestSchema,
   MatchService,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isExact } from "#rules/match/decide-match.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
@@ -122,6 +124,23 @@ export const ambiguous = (request: MatchRequest, field: "fleet" | "region"): Ref
 /** Throws if the request's match ID names matches in several fleets. */
 export function checkOneFleet(request: MatchRequest, matches: readonly { readonly fleet: string }[]): void {
   if (request.matchId && new Set(matches.map(({ fleet }) => fleet)).size > 1) throw ambiguous(request, "fleet");
+}
+
+/** Throws if several of these running servers share the highest generation of the request's match ID. Nothing shows which has the players. */
+export function checkNoTie(request: MatchRequest, running: readonly Match[]): void {
+  if (!request.matchId || isExact(request)) return;
+  // A visit to a world has an ID too, but the world decides its server.
+  const claims = running.filter(({ world }) => !world);
+  const highest = Math.max(...claims.map(({ generation }) => generation));
+  const best = claims.filter(({ generation }) => generation === highest);
+  // Two policies may lead to one server.
+  const names = [
+    ...new Map(best.map((each) => [each.gameServerName + each.matchUid, each.gameServerName])).values(),
+  ].sort();
+  if (names.length < 2) return;
+  const message = `${describeMatch(request)} runs on game servers ${names.join(" and ")}: name one, or end the other`;
+  // Clients would repeat `UNAVAILABLE`, until an attempt has too little time to hear from both clusters.
+  throw refusal("BadRequest", "INVALID_REQUEST", message, { servers: names.join() });
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Lost responses, overload, and endpoints that are down or silent. */
 import { expect } from "vitest";
+import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { arenaServer, Cluster, latencies, POLL } from "../clusters.ts";
@@ -82,7 +83,7 @@ export const FAILURES: Scenarios = {
     first.always = undefined;
     second.close();
     await result.confirm();
-    expect(first.posts.at(-1)?.body).toMatchObject({ confirm: true });
+    expect(readMatch(await cluster.get(result.name)).pendingClaim).toBeUndefined();
   },
 
   async "the outcome is unknown when no response ever arrives, and a repeat of the call finds the server"(open) {

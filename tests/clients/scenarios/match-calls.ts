@@ -146,6 +146,39 @@ export const MATCH_CALLS: Scenarios = {
     await Promise.all([expect(call).rejects.toMatchObject({ kind: "Cancelled" }), call.cancel()]);
   },
 
+  async "a result does not confirm the rematch that has its ID and its server"(open) {
+    const cluster = await Cluster.open("a");
+    const client = await open({ url: await cluster.serve() });
+    const first = await client.allocate({ ...match, ...CLAIM });
+    await cluster.finish("a");
+    await expect.poll(() => client.getMatch(first), POLL).toMatchObject({ state: "Ended" });
+    const rematch = await client.allocate({ ...match, ...CLAIM, waitSeconds: 10 });
+    await expect(first.confirm()).rejects.toMatchObject({ kind: "ServerEnded" });
+    expect(readMatch(await cluster.get("a")).pendingClaim).toBeDefined();
+    await rematch.confirm();
+    expect(readMatch(await cluster.get("a")).pendingClaim).toBeUndefined();
+  },
+
+  async "a result confirms by its key at an allocator without the match service"(open) {
+    const cluster = await Cluster.open("a");
+    const endpoint = await cluster.endpoint({ lacks: ["matches"] });
+    await (await (await open({ url: endpoint.url })).allocate({ ...match, ...CLAIM })).confirm();
+    expect(endpoint.posts.at(-1)?.body).toMatchObject({ confirm: true });
+    expect(readMatch(await cluster.get("a")).pendingClaim).toBeUndefined();
+  },
+
+  async "an empty region is no region in a call that names a match"(open) {
+    const [eu, us] = [await Cluster.open(), await Cluster.open("a")];
+    const client = await open({ url: [await eu.serve(), await us.serve()] });
+    const { region } = await client.allocate({ ...match, ...CLAIM });
+    const named = { ...match, region };
+    expect(region).toBe("");
+    await client.confirm(named);
+    expect(await client.getMatch(named)).toMatchObject({ name: "a" });
+    expect(await client.joinMatch(named, { players: ["ana"] })).toMatchObject({ name: "a" });
+    expect(await client.endMatch(named)).toBe("Ended");
+  },
+
   async "a token confirms, but reads and ends only with those permissions"(open) {
     const cluster = await Cluster.open("a");
     const { token, tokens } = await cluster.acceptToken();

@@ -199,6 +199,27 @@ export const REQUESTS: Scenarios = {
     expect(await cluster.allocated()).toEqual([]);
   },
 
+  async "a dry run with a match ID gets what the real request then gets"(open) {
+    const cluster = await Cluster.open("a", "b", "c");
+    const client = await open({ url: await cluster.serve() });
+    const agree = async (request: Request, expected: object) => {
+      const before = await cluster.allocated();
+      const outcome = (dryRun: boolean) =>
+        client.allocate({ matchId: "m", ...request, dryRun }).catch((error) => error);
+      expect(await outcome(true)).toMatchObject(expected);
+      expect(await cluster.allocated()).toEqual(before);
+      expect(await outcome(false)).toMatchObject(expected);
+    };
+    await agree({}, { name: "a", replayed: false });
+    await agree({}, { name: "a", replayed: true });
+    await agree({ labels: { mode: "duel" } }, { reason: "KEY_REUSED" });
+    expect(await client.allocate({ matchId: "m", replaces: "a", dryRun: true })).toMatchObject({ name: "b" });
+    await agree({}, { name: "a", replayed: true });
+    await client.endMatch({ matchId: "m" });
+    await expect.poll(() => client.getMatch({ matchId: "m" }), POLL).toMatchObject({ state: "Ended" });
+    await agree({}, { name: "b", replayed: false });
+  },
+
   async "waits for a server, within the deadline and the allocator's limit"(open) {
     const cluster = await Cluster.open(arenaServer("busy", { state: "Allocated" }));
     const endpoint = await cluster.endpoint();

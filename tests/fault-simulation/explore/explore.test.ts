@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type History, select } from "../judge/history.ts";
 import { Coverage } from "./coverage.ts";
 import { describeFailure, explore } from "./explore.ts";
-import { type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
+import { consistent, type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 
 async function run(seed: number, features = featuresOf(seed)): Promise<History> {
   const { history, failures } = await explore(seed, features);
@@ -26,6 +26,34 @@ test.for([1576826347, 731900047, 731900019, 731900070])(
   "seed %i breaks no rule",
   { tags: ["slow", "full"] },
   expectMatches,
+);
+
+const BY_ID: Feature[] = [
+  "keys",
+  "claims",
+  "seats",
+  "repeats",
+  "replaces",
+  "double-reports",
+  "rejoins",
+  "end-match",
+  "joins",
+  "late-joins",
+  "crashes",
+  "lost-responses",
+];
+const SEPARATE: Feature[] = ["failover", "distant", "autoscaler", "allocator-kills"];
+
+test.for<[number, Feature[]]>([
+  [10, ["regions", "mesh", "dead-region"]],
+  [102, SEPARATE],
+  [108, SEPARATE],
+])(
+  "calls by ID in two regions leak no server for an unknown cause with seed %i",
+  { tags: ["slow", "full"] },
+  async ([seed, features]) => {
+    expect(select(await run(seed, consistent([...BY_ID, ...features])), "finished").length).toBeGreaterThan(3);
+  },
 );
 
 test("a new fleet whose test run pings is Ready without waiting for the health checks", { tags: "slow" }, async () => {

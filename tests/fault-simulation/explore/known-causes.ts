@@ -273,6 +273,53 @@ export function wasSplitBySkippedRegion(_: EntryOf<"called">, home: string | und
   return home !== undefined && other.backend.startsWith(home) && isHindered(other, skipped, facts);
 }
 
+/** The two reports of a crash, if only the one that did not get the entry's server has the players. */
+function reportsWithEmptyServer(evidence: Evidence): EntryOf<"called">[] {
+  const reports = splitReports(evidence);
+  return reports[1]?.server === select(evidence.ofMatch, "joined").at(-1)?.server ? reports : [];
+}
+
+/** Whether one report went to the lost server's region, which the other avoided after a failure there. */
+export function wasSplitByFailedRegion(evidence: Evidence): boolean {
+  const { facts } = evidence;
+  return reportsWithEmptyServer(evidence).some((report) => {
+    const lost = facts.regionOf(report.replaces?.at(-1));
+    return facts.regionOf(report.server) !== lost && facts.isImpaired(["network"], { region: lost }, report.since, report.since);
+  });
+}
+
+/** Whether one report left the lost server's full region, just before the other got a new server there. */
+export function wasSplitByNewServer(evidence: Evidence): boolean {
+  const { facts } = evidence;
+  const [own, other] = reportsWithEmptyServer(evidence);
+  if (!own || !other) return false;
+  const lost = facts.regionOf(own.replaces?.at(-1));
+  return (
+    facts.regionOf(other.server) === lost &&
+    !facts.servers.some((each) => facts.regionOf(each) === lost && facts.wasAvailable(each, own.since, own.since)) &&
+    select(between(facts.ofServer(other.server), own.since, other.at), "became", { state: "Ready" }).length > 0
+  );
+}
+
+/** Whether a confirmation by ID or a rejoin has ended the claim of the entry's server. */
+export function wasConfirmedById({ entry, ofServer, ofMatch }: Evidence): boolean {
+  const takenAt = select(ofServer, "became", { state: "Allocated" }).at(-1)?.at ?? Infinity;
+  return select(ofMatch, "called").some(
+    ({ call, server, at }) =>
+      at >= takenAt && (call === "confirm" ? !server : call === "rejoin" && server === entry.server),
+  );
+}
+
+/** Whether a repeat arrived after its match had finished, and started it again on the entry's server. */
+export function wasRestartedByLateRepeat({ entry, ofServer, ofMatch }: Evidence): boolean {
+  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
+  const [finished] = select(ofMatch, "finished");
+  if (!taken || !finished || taken.at < finished.at) return false;
+  // The judge allows no restart by a call that began before the end was asked for.
+  const endedAt = select(ofMatch, "called", { call: "end", result: "Ended" })[0]?.since ?? 0;
+  return select(ofMatch, "called", { call: "repeat", server: entry.server }).some(({ since }) => since >= endedAt);
+}
+
 /** Whether the match's latest server before two reports was one that they do not name, and that had ended in another region. */
 export function wasSplitByEndedSpare(evidence: Evidence): boolean {
   const { ofMatch, facts } = evidence;

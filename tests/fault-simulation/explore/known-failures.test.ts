@@ -97,6 +97,11 @@ const report = (backend: string, server: string, at: number) => [
   taken(server, at - 0.1),
   called("replace", 20, at, { backend, server, replaces: ["eu-a"] }),
 ];
+/** The players follow the report that has avoided the lost server's region. */
+const splitByFailure = (region: string, failedAt: number) => [
+  [playing("eu-a"), became("eu-a", "Unhealthy", 17), silent(region, failedAt, failedAt + 1)],
+  [report("eu-1", "us-b", 20.2), report("us-1", "eu-b", 20.3), joined("us-b", 21)],
+];
 const repeat = (call = "repeat") => [taken("eu-b", 21), called(call, 20, 22, { server: "eu-b" })];
 
 interface Example {
@@ -234,6 +239,38 @@ const EXAMPLES: Record<string, Example> = {
       report("us-1", "us-b", 22),
     ],
     misses: [{ spare: "eu-c" }, { hasEnded: false }],
+  },
+  "two reports of a crash get servers in separate clusters if the lost server's cluster gains a server between them": {
+    history: ({ readyAt = 20.1, hasSpare = false }) => [
+      [playing("eu-a"), became("eu-a", "Unhealthy", 17), hasSpare && became("eu-c", "Ready", 5)],
+      [became("eu-b", "Ready", readyAt), report("us-1", "eu-b", 20.3), report("eu-1", "us-b", 20.4), joined("eu-b", 21)],
+      called("repeat", 40, 40.1, { server: "us-b" }),
+    ],
+    misses: [{ readyAt: 5 }, { hasSpare: true }],
+  },
+  "two reports of a crash get servers in separate clusters if the lost server's cluster has just failed": {
+    history: ({ region = "eu", failedAt = 18 }) => [
+      ...splitByFailure(region, failedAt),
+      called("repeat", 40, 40.1, { server: "eu-b" }),
+    ],
+    misses: [{ region: "us" }, { failedAt: 3 }],
+  },
+  "a call by ID confirms the second server that a report of a crash took when the reports split": {
+    history: ({ failedAt = 18, server = undefined }) => [
+      ...splitByFailure("eu", failedAt),
+      called("confirm", 22, 23, { server }),
+      leaked("eu-b"),
+    ],
+    misses: [{ failedAt: 3 }, { server: "us-b" }],
+  },
+  "a rejoin confirms the empty match that a repeat started after the end": {
+    history: ({ finishedAt = 20.5, endedAt = 20, rejoined = "eu-b" }) => [
+      [playing("eu-a"), { type: "finished", match, server: "eu-a", at: finishedAt }],
+      [called("end", endedAt, finishedAt, { result: "Ended" }), repeat()],
+      called("rejoin", 19, 31, { server: rejoined }),
+      leaked("eu-b"),
+    ],
+    misses: [{ finishedAt: 25 }, { endedAt: 20.2 }, { rejoined: "eu-a" }],
   },
   "a repeat is told that there is no server while the match's region is silent": {
     history: ({ region = "us", via = undefined }) => [
@@ -421,6 +458,22 @@ test("an outage before a restore prolongs its pause only by an election", () => 
   expect(verdicts({})).toEqual(new Set(["the pause after a restore is prolonged when the controller changes"]));
   for (const miss of [{ region: "us" }, { from: 32, until: 37 }, { from: 1, until: 15 }, { since: 125 }])
     expect(verdicts(miss), JSON.stringify(miss)).toEqual(new Set(["new"]));
+});
+
+test("only a read or a join may be refused for a tie, and only if it names two running servers of its match", () => {
+  const isBroken = ({ call = "get", message = "eu-b and us-a", hasEnded = false }) =>
+    judge(
+      timedHistory([
+        [request, playing("us-a"), taken("eu-b", 10), hasEnded && became("eu-b", "Shutdown", 12)],
+        called(call, 30, 31, { error: "InvalidRequestError", reason: "INVALID_REQUEST", message }),
+      ]),
+    ).some(({ rule }) => rule === "a valid request is not called invalid");
+  expect([{}, { call: "join" }].map(isBroken)).toEqual([false, false]);
+  expect([{ call: "confirm" }, { message: "eu-c and us-a" }, { hasEnded: true }].map(isBroken)).toEqual([
+    true,
+    true,
+    true,
+  ]);
 });
 
 describe("while a match's region is silent", () => {

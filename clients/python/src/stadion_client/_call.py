@@ -175,7 +175,7 @@ class Call:
         """After a failover, tells the allocator which of the match's servers the players get."""
         plan = self._plan
         self._resolve(endpoint)
-        if not plan.is_match or plan.confirms or not self._unknown or not endpoint.has_keys:
+        if not plan.is_match or plan.is_dry_run or plan.confirms or not self._unknown or not endpoint.has_keys:
             return
         mark = {
             "namespace": plan.body["namespace"],
@@ -329,7 +329,7 @@ class Call:
         body, path = dict(self._plan.body), f"{PATH}?fieldValidation=Strict"
         if self._plan.is_dry_run:
             path += "&dryRun=All"
-        elif has_keys:
+        if has_keys:
             body["idempotencyKey"] = self.key.value
         if excludes:
             body["excludeServers"] = self._plan.replaces

@@ -130,7 +130,21 @@ async def ask_for_match(question: Question, context: Context, own: KnownServer |
     for server in known:
         if not any(body.get("gameServerName") == server.name for body, _ in answers):
             answers += await _ask_at_home(server, question, rest())
+    if question.method in ("get", "resolve") and asks_all(question, context):
+        _refuse_tie(answers)
     return max(answers, key=_precedence)
+
+
+def _refuse_tie(answers: list[Answer]) -> None:
+    """Nothing shows which of two servers with the highest generation has the players."""
+    servers: list[Body] = [*(body.get("servers") or [body]) for body, _ in answers]
+    running = [each for each in servers if each.get("state") in ("Running", "Loading")]
+    highest = max((each.get("generation", 0) for each in running), default=0)
+    # Several URLs may lead to one server.
+    names = {each.get("matchUid"): each["gameServerName"] for each in running if each.get("generation", 0) == highest}
+    if len(names) > 1:
+        message = f"the match runs on game servers {' and '.join(sorted(names.values()))}: name one, or end the other"
+        raise InvalidRequestError(message, reason="INVALID_REQUEST")
 
 
 async def _ask_at_home(server: KnownServer, question: Question, context: Context) -> list[Answer]:

@@ -94,7 +94,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         }
     )
     # Players may come back to a world, and a replay would not admit them again.
-    is_match = bool(match_id and not world and not is_dry_run)
+    is_match = bool(match_id and not world)
     identity = identity_of(namespace, fleet, match_id) if is_match else uuid.uuid4().hex
     policies = _to_json(request.get("policy_selector"))
     if region := request.get("region"):
@@ -140,7 +140,9 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
 
 def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str) -> dict[str, Any]:
     """`match` may be a result, which has other fields and empty ones. Elsewhere they would widen the request."""
-    _check_fields(given if match.get("name") and match.get("endpoint") else {**match, **given}, MatchName)
+    checked = given if match.get("name") and match.get("endpoint") else {**match, **given}
+    # A result's region is empty unless its request had several clusters.
+    _check_fields({name: value for name, value in checked.items() if (name, value) != ("region", "")}, MatchName)
     named = {**match, **given}
     # Without it, the request would also name the world's next session on that server.
     check(

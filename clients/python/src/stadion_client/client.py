@@ -2,7 +2,6 @@
 
 import ipaddress
 import threading
-import time
 import warnings
 from collections.abc import (
     AsyncGenerator,
@@ -32,7 +31,7 @@ from ._request import Plan, identity_of, to_list_request, to_match_request, to_p
 from ._retry_budget import RetryBudget
 from ._stop_wait import wait_for_stop
 from .cancellation import Cancellation, run_blocking
-from .errors import AllocatorError, CancelledError, MatchNotFoundError, UnavailableError, check
+from .errors import AllocatorError, CancelledError, UnavailableError, check
 from .model import MatchFilter, MatchName, Request, Seats
 from .results import Allocation, EndResult, Match, MatchPage, Server, to_allocation, to_match
 
@@ -308,28 +307,23 @@ class AllocatorClient:
         self._remember(plan, Trail([source], call.key.value, False, server))
 
         async def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
-            if "claim" in plan.needs and not plan.is_dry_run:
-                confirmation = replace(
-                    plan,
-                    key=call.key.value,
-                    confirms=body["gameServerName"],
-                    needs=["confirm"],
-                    replaces=(),
-                    wait_seconds=0,
-                    load_seconds=0,
-                )
-                allowed = endpoints if self._same_cluster else [source]
-                context = self._context(allowed, same_cluster, timeout, cancel)
-                deadline = time.monotonic() + context.timeout
-                try:
-                    await Call(confirmation, context).run()
-                except AllocatorError as error:
-                    # A match outlasts its key.
-                    if error.reason == "UNKNOWN_KEY" and result.match_uid and "matches" in source.features:
-                        with suppress(MatchNotFoundError):
-                            await self._ask("confirm", result, {}, max(0.001, deadline - time.monotonic()), cancel)
-                            return
-                    raise
+            if "claim" not in plan.needs or plan.is_dry_run:
+                return
+            # The key may by now belong to a rematch on the same server.
+            if result.match_uid and "matches" in source.features:
+                await self._ask("confirm", result, {}, timeout, cancel)
+                return
+            confirmation = replace(
+                plan,
+                key=call.key.value,
+                confirms=body["gameServerName"],
+                needs=["confirm"],
+                replaces=(),
+                wait_seconds=0,
+                load_seconds=0,
+            )
+            allowed = endpoints if self._same_cluster else [source]
+            await Call(confirmation, self._context(allowed, same_cluster, timeout, cancel)).run()
 
         match_id, world = request.get("match_id") or "", request.get("world") or ""
         result = to_allocation(
@@ -338,7 +332,7 @@ class AllocatorClient:
         return result
 
     def _remember(self, plan: Plan, trail: Trail | None) -> None:
-        if plan.is_match and trail:
+        if plan.is_match and not plan.is_dry_run and trail:
             with self._lock:
                 self._matches[plan.identity] = trail
                 if len(self._matches) > MAX_MATCHES:

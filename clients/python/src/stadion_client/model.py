@@ -124,7 +124,7 @@ class Request(TypedDict, total=False):
     scheduling: Literal["Packed", "Distributed"]
     priorities: Sequence[Priority]
     dry_run: bool
-    """Returns the server that would be chosen, and allocates nothing."""
+    """Returns the server that the call would get, and allocates nothing."""
 
 
 class MatchName(TypedDict, total=False):

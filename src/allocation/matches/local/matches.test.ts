@@ -14,6 +14,21 @@ const seat = (player: string) => ({ lists: { players: { addValues: [player], hol
 const ROOM = { counters: { rooms: { action: "Increment", amount: 1n } } };
 const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 32);
 
+test("a read or a join by ID names two servers of equal rank, which a confirmation and an end both reach", async () => {
+  const { allocate, call, world, stateOf } = await openMatches(lobbyServer("a"), lobbyServer("b"));
+  for (const idempotencyKey of ["one", "two"]) await allocate({ matchId: "m-1", idempotencyKey });
+  await world.settle();
+  const tie = /^INVALID_REQUEST: .* a and b/;
+  await expect(call("getMatch", match)).rejects.toThrow(tie);
+  await expect(call("joinMatch", { ...match, players: ["ana"] })).rejects.toThrow(tie);
+  expect(await call("joinMatch", { ...match, gameServerName: "a", players: ["ana"] })).toMatchObject({
+    gameServerName: "a",
+  });
+  await call("confirmMatch", match);
+  await call("endMatch", match);
+  expect([await stateOf("a"), await stateOf("b")]).toEqual(["Shutdown", "Shutdown"]);
+});
+
 test("a running match is found in the cache, long after its key has expired", async () => {
   const { allocate, call, client, clock, requests } = await openMatches("a", "b");
   const { gameServerName, metadata } = await allocate({ matchId: "m-1" });
@@ -80,6 +95,8 @@ test("a confirmation reaches the replacement that the cache has not seen", async
   await stalled.call("confirmMatch", match);
   expect(readMatch(await world.get(gameServerName)).pendingClaim).toBeUndefined();
   expect(gameServerName).not.toBe(lost.gameServerName);
+  await expect(call("getMatch", match)).rejects.toThrow("INVALID_REQUEST");
+  await call("endMatch", { ...match, gameServerName: lost.gameServerName });
   expect(await call("getMatch", match)).toMatchObject({ gameServerName });
 });
 

@@ -49,6 +49,7 @@ import { retryDelayMs } from "../../write/guarded-write.ts";
 import { hasFreeSeats, offeredSeats } from "../free-seats.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "../messages.ts";
 import {
+  checkNoTie,
   checkOneFleet,
   DEFAULT_PAGE_SIZE,
   describeMatch,
@@ -125,14 +126,14 @@ export class LocalMatches implements Handlers {
     const [cached] = currentOf(this.#cached(request), request).running;
     const hasLeft = cached && (await this.#checks.hasLeft(request, cached, call));
     return hasLeft
-      ? this.#best(request, await this.#readCurrent(request, this.#misses, call))
+      ? this.#only(request, await this.#readCurrent(request, this.#misses, call))
       : this.#find(request, call);
   }
 
   /** Returns a running match from the cache. Otherwise it asks the API server, because the cache may lag behind an allocation. */
   async #find(request: MatchRequest, call: MatchCall): Promise<Match> {
     const cached = currentOf(this.#cached(request), request);
-    if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#best(request, cached);
+    if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#only(request, cached);
     // An ID can start again, but a matchUid cannot.
     const found: Read =
       cached.ended.length > 0 && request.matchUid
@@ -141,7 +142,7 @@ export class LocalMatches implements Handlers {
             if (cached.ended.length === 0 || cached.ended.some(({ reason }) => reason === "Replaced")) throw error;
             return cached;
           });
-    if (found.running.length > 0 || !request.matchUid) return this.#best(request, found);
+    if (found.running.length > 0 || !request.matchUid) return this.#only(request, found);
     const ended = found.ended[0]
       ? await this.#ends.explained(found.ended[0], request, this.#misses, call)
       : await this.#ends.forgotten(request, found.servers?.[0], this.#misses, call);
@@ -167,7 +168,7 @@ export class LocalMatches implements Handlers {
     return {
       cached: (request) => this.#cached(request),
       read: (request, call) => this.#readCurrent(request, reads, call),
-      best: (request, found) => this.#best(request, found, false),
+      best: (request, found) => this.#only(request, found, false),
     };
   }
 
@@ -303,6 +304,18 @@ export class LocalMatches implements Handlers {
     );
     if (!match) throw notFound(request);
     return { ...match, matchId: request.matchId || match.matchId };
+  }
+
+  /** Like `#best`, for the calls that send players to the server. */
+  #only(request: MatchRequest, found: Found, includeValues = true): Match {
+    const match = this.#best(request, found, includeValues);
+    const { running } = currentOf(found, request);
+    if (running.length > 1)
+      checkNoTie(
+        request,
+        running.map((each) => runningMessage(each, false, request.matchId)),
+      );
+    return match;
   }
 
   /** Like `#read`. If the match has left all of those servers, it also looks for the next one. */
