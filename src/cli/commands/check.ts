@@ -7,7 +7,7 @@ import { runCheck } from "#check/run-check.ts";
 import { createClient } from "#kube/api-client.ts";
 import { EXIT_CODES, ProgramEnded } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
-import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
+import { SDK_SERVER_KEY, SDK_SERVER_MODES } from "#rules/pod/node-sdk.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { durationMs, imageName, labelName, readableBy, wholeNumber, within } from "../arguments.ts";
 import { type AllocatorFlags, readAllocatorFlags } from "../check/allocator-flags.ts";
@@ -62,7 +62,7 @@ export function addCheck(program: Command, session: Session): void {
     .option("--allow-private", "accept private addresses, because players are on this machine's network")
     .option("--reuse", "also check that servers are reused")
     .option("--launch", "also check that an allocation starts the game with its parameters")
-    .addOption(new Option("--sdk-server <kind>", "the SDK server of the check's games").choices(["sidecar", "node"]))
+    .addOption(new Option("--sdk-server <kind>", "the SDK server of the check's games").choices(SDK_SERVER_MODES))
     .option("--allocator <url>", "also check the allocator service at this URL")
     .option("--cacert <file>", "the CA of the allocator's certificate")
     .option("--cert <file>", "a client certificate for the allocator")

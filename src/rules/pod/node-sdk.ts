@@ -9,7 +9,7 @@ import type { ObjectMeta } from "#api/meta/object.ts";
 export const SDK_SERVER_KEY = "stadion.dev/sdk-server";
 /** Like `node`, and a forwarder offers its ports on localhost. */
 const FORWARDED = "node-localhost";
-const MODES: readonly string[] = ["node", FORWARDED, "sidecar"];
+export const SDK_SERVER_MODES: readonly string[] = ["node", FORWARDED, "sidecar"];
 export const FORWARDER_NAME = "stadion-forwarder";
 
 /** The ports of the node SDK server's Service. */
@@ -38,7 +38,7 @@ export function nodeSdkErrors(
   const field = annotationPath(path);
   const mode = metadata?.annotations?.[SDK_SERVER_KEY] ?? "sidecar";
   const errors = misplacedSdkAnnotation(spec?.template?.metadata, child(path, "spec.template"), path);
-  if (!MODES.includes(mode)) errors.push(notSupported(field, mode, MODES));
+  if (!SDK_SERVER_MODES.includes(mode)) errors.push(notSupported(field, mode, SDK_SERVER_MODES));
   if (!usesNodeSdk({ metadata })) return errors;
   if (mode === FORWARDED && !gates.SidecarContainers)
     errors.push(invalid(field, mode, "needs the feature flag SidecarContainers"));
