@@ -31,6 +31,7 @@ import { confirmClaim } from "./keys/confirm-claim.ts";
 import { IdempotencyKey } from "./keys/idempotency-key.ts";
 import { type KeyContext, keyContext, StaleRecord } from "./keys/key-record.ts";
 import { PinCheck } from "./keys/one-place.ts";
+import { previewWithKeys } from "./keys/preview.ts";
 import { allocateWithKeys, type KeyedContext } from "./keys/with-keys.ts";
 import { WorldKey } from "./keys/world-key.ts";
 import { type Allocate, allocated, failed, type Outcome, outcomeOfError, refused } from "./outcome.ts";
@@ -40,6 +41,7 @@ import { DemandPublisher } from "./report/demand-publisher.ts";
 import { RefusalPublisher } from "./report/refusal-publisher.ts";
 import { AllocationCache } from "./select/allocation-cache.ts";
 import { CandidateIndex } from "./select/candidate-index.ts";
+import { PrivateSkips } from "./select/private-skips.ts";
 import { compileSelectors } from "./select/select.ts";
 import { suspectNodes } from "./select/suspect-nodes.ts";
 import type { Ticket } from "./select/ticket.ts";
@@ -100,6 +102,7 @@ const LIVING_POLL_MS = 250;
 export class AllocationEngine {
   /** For the route step, whose calls share the engine's admission. */
   readonly keys: KeyContext;
+  readonly privateSkips: PrivateSkips;
   readonly #options: EngineOptions;
   readonly #context: KeyedContext;
   readonly #waiting: WaitingTickets;
@@ -133,6 +136,7 @@ export class AllocationEngine {
       onWait: (ticket) => this.#countWaiting(ticket),
     });
     this.#options = options;
+    this.privateSkips = new PrivateSkips(index);
     this.keys = keyContext(client, clock, admission);
     this.#context = { ...this.keys, cache, dispatcher, nextMark, recentKeys: new Set() };
     this.#abandoned = new AbandonedServers({ ...options, cache, onAbandoned: () => options.metrics?.abandoned() });
@@ -147,6 +151,7 @@ export class AllocationEngine {
         dispatcher.reject(ticket, new StaleRecord("server", "the key has a server"));
       if (!cache.observe(server)) return;
       this.#abandoned.observe(server);
+      this.privateSkips.observe(server);
       dispatcher.advance();
     };
     const reweigh = (set: GameServerSet, before: GameServerSet | undefined, after: GameServerSet | undefined): void => {
@@ -219,7 +224,7 @@ export class AllocationEngine {
       if (living) await living.reportedOrTimedOut();
       const excluded = spec.excludeServers?.flatMap((name) => gameServers.lister.get(`${namespace}/${name}`) ?? []);
       if (excluded) ticket.suspects = suspectNodes(excluded, ticket.startBy);
-      const result = call.dryRun ? this.#context.dispatcher.preview(ticket) : await this.#commit(ticket);
+      const result = call.dryRun ? await previewWithKeys(this.#context, ticket) : await this.#commit(ticket);
       const { explanation } = ticket;
       if (result.state === "Allocated") return allocated(explanation ? { ...result, explanation } : result);
       return refused({ ...noServer(result.state, result.errorInfo), explanation });
@@ -259,6 +264,7 @@ export class AllocationEngine {
         : (ticket.hasWaited || ticket.foundNoServer) && !ticket.taken;
       if (isRefused && !call.willReturn && needsServer(ticket, context.cache))
         this.#refusals.refused(ticket.namespace, spec);
+      if (isRefused || (result && ticket.taken)) this.privateSkips.check(ticket);
       this.#ended(ticket, result);
     }
   }
@@ -276,8 +282,7 @@ export class AllocationEngine {
     const key = spec.exclusiveKey;
     const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
     const { cache } = this.#context;
-    const peers = cache.peersIn(namespace);
-    const selectors = compileSelectors(namespace, spec, gates, maxListItems, (each) => cache.serversWith(each), peers);
+    const selectors = compileSelectors(namespace, spec, gates, maxListItems, (each) => cache.serversWith(each));
     return {
       sequence: this.#sequence++,
       namespace,

@@ -16,7 +16,6 @@ import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
 import { type Handler, type ServeMatches, withJoins } from "./matches/service.ts";
 import { awaitingLoad } from "./matches/steps/await-load.ts";
 import { currentServer } from "./matches/steps/current-server.ts";
-import { previewingRepeats } from "./matches/steps/preview-repeat.ts";
 import { restoreKey } from "./matches/steps/restore-key.ts";
 import { type MatchServiceOptions, matchService } from "./matches/wire.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
@@ -70,6 +69,7 @@ export function pipelineToEngine(
   const observer = new Observer(options);
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
+  engine.privateSkips.subscribe(observer.skippedPrivate);
   const matches = matchService({
     ...options,
     admission: engine.keys.admission,
@@ -86,9 +86,7 @@ export function pipelineToEngine(
     // Refuses a request for a while after an etcd restore.
     ...(restores ? [restores.refuse] : []),
     // Restores the expired key of a match that still runs.
-    restoreKey(matches.index, engine.keys),
-    // Gives a dry run the server of its match ID, if that match runs.
-    previewingRepeats(matches.index, options.gates),
+    restoreKey(matches.index, engine.keys, options.gates),
     // Refuses launch parameters that no server's template takes.
     names.checkParameters,
     // If no server matched, looks for a misspelled fleet or namespace.

@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import { RE2JS } from "re2js";
 import { DEFAULT_PATTERN, type Launch, PARAMETER_NAME } from "#api/agones/gameserver/launch.ts";
 import { escapeDollars } from "#api/core/variables.ts";
+import { quoted } from "#api/meta/quote.ts";
 import { textProblem, valueProblem } from "#rules/gameserver/parameter-values.ts";
 import { launchWarnings, playersCommandProblem } from "#rules/pod/validate-launch.ts";
 import { addWrapperOptions, PLAYERS_COUNTER, type WrapperOptions, wrapperFlags } from "#wrapper/options.ts";
@@ -22,6 +23,8 @@ export interface GameOptions extends WrapperOptions {
   readonly reuse?: boolean;
   readonly console?: boolean;
   readonly parameter?: ParameterValues;
+  /** The names of the parameters that are not private. */
+  readonly public?: readonly string[];
 }
 
 /** On the local cluster, the game listens on its host port instead. */
@@ -61,12 +64,22 @@ export function addGameOptions(
       addParameterValue,
     )
     .option(
+      "--public <name>",
+      "let a search join a match without knowing this parameter's value, as for a map; repeatable",
+      (name: string, before: readonly string[] = []) => [...before, name],
+    )
+    .option(
       "-e, --env <name=value>",
       "set an environment variable, or pass on this shell's with NAME alone; repeatable",
       addVariable,
     );
   return addWrapperOptions(command).hook("preAction", () => {
     const options = command.opts<GameOptions>();
+    const undeclared = options.public?.find((name) => !Object.hasOwn(options.parameter ?? {}, name));
+    if (undeclared !== undefined)
+      command.error(
+        `error: --public needs the name of a --parameter, but got ${quoted(undeclared.replace(/=.*/s, "=…"))}`,
+      );
     const game = { name: "game", command: wrapperFlags(options).map(escapeDollars), env: options.env };
     const problem = playersCommandProblem({ launch: launchWith(options.parameter) }, game);
     if (problem) command.error(`error: ${problem}`);
@@ -91,7 +104,10 @@ export function addParameterValue(text: string, before: ParameterValues = {}): P
 }
 
 /** Sorted, so that reordering the flags replaces no servers. A default that is not one word is added to the usual pattern. */
-export function launchWith(defaults: ParameterValues | undefined): Launch | undefined {
+export function launchWith(
+  defaults: ParameterValues | undefined,
+  publicNames: readonly string[] = [],
+): Launch | undefined {
   if (!defaults) return undefined;
   const parameters = Object.entries(defaults)
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -99,13 +115,15 @@ export function launchWith(defaults: ParameterValues | undefined): Launch | unde
       name,
       ...(value && { default: value }),
       ...(value && valueProblem({ name }, value) && { pattern: `${DEFAULT_PATTERN}|${RE2JS.quote(value)}` }),
+      ...(publicNames.includes(name) && { private: false }),
     }));
   return { when: "Allocated", parameters };
 }
 
 /** The `launch` for `--parameter` and `--stop-target`. A wrapper applies the target itself, so it must get the signal. */
-export function launchFor({ parameter, stopTarget }: GameOptions, isWrapped: boolean): Launch | undefined {
-  const launch = launchWith(parameter);
+export function launchFor(options: GameOptions, isWrapped: boolean): Launch | undefined {
+  const { stopTarget } = options;
+  const launch = launchWith(options.parameter, options.public);
   return stopTarget ? { ...launch, stopTarget: isWrapped ? "Command" : stopTarget } : launch;
 }
 

@@ -142,3 +142,15 @@ test("--console sets stdin, and a release without the flag removes only what run
   await set("template/spec/containers/0/stdin", false);
   expect(await stdinAfter("--console")).toBe(true);
 });
+
+test("--public can be added and left out again", async () => {
+  const { release, stored } = await setUp();
+  for (const [flags, expected] of [
+    ["", undefined],
+    ["--public MAP", false],
+    ["", undefined],
+  ] as const) {
+    expect((await release(`--parameter MAP=harbor ${flags}`)).code).toBe(0);
+    expect((await stored()).spec.template.spec.launch?.parameters?.[0]?.private).toBe(expected);
+  }
+});

@@ -5,12 +5,14 @@ export interface DryRun {
   readonly yaml: string;
   readonly curl: string;
   readonly multiCluster: boolean;
-  /** The server on which the request's match ID is already running. The selectors then play no part. */
+  /** The server on which the request's match ID or key is already running. The selectors then play no part. */
   readonly runningOn?: string | undefined;
   /** The position of the selector that gives the server. Absent if none does. */
   readonly used?: number | undefined;
-  /** Why the request cannot get its world. */
+  /** Why the request cannot get its world, or a server for its match ID or key. */
   readonly refusal?: string | undefined;
+  /** Why it is not known whether the match ID or key has been used. The other fields then assume that it has not. */
+  readonly unknown?: string | undefined;
   /** Set if the request would get a last resort: the reason. */
   readonly lastResort?: string;
   readonly selectors: readonly {

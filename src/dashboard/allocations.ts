@@ -16,12 +16,10 @@ import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decoding } from "#net/http/body-text.ts";
 import { withPlainMessage } from "#operations/allocation-failure.ts";
-import { previewRepeat } from "#rules/allocation/repeat.ts";
 import { withMatchId } from "#rules/allocation/request-match-id.ts";
-import { isNamedBy, namesOf } from "#rules/match/decide-match.ts";
-import { isInMatch } from "#rules/match/read.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
 import type { Allocation, DryRun } from "./allocation-protocol.ts";
+import { MATCH_HAS_ENDED, previewKey } from "./key-preview.ts";
 import type { Backend } from "./options.ts";
 import { explainSelection, type Selection } from "./selection.ts";
 import { toYaml } from "./server-views.ts";
@@ -34,10 +32,10 @@ const SPEC_SCHEMA = GameServerAllocationSpec as unknown as JsonObject;
 const GATES = featureGates({ CountsAndLists: true, PlayerAllocationFilter: true });
 
 /**
- * Evaluates the request against the cache. It takes no client on purpose: a cluster that does not support `dryRun`
- * on allocations ignores the parameter and allocates.
+ * Evaluates the request's selectors against the cache, because a cluster that does not support `dryRun` on allocations
+ * ignores the parameter and allocates.
  */
-export async function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">, body: JsonObject): Promise<DryRun> {
+export async function dryRun({ caches, curl, transport }: Backend, body: JsonObject): Promise<DryRun> {
   const request = parseRequest(body);
   const { namespace } = refOf(request);
   const cache = caches.for(namespace);
@@ -45,26 +43,21 @@ export async function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">,
   if (!servers.informer.synced)
     throw servers.error ?? statusError("ServiceUnavailable", "The game servers are still loading");
   const candidates = servers.in(namespace).toSorted(byName);
-  const converted = withMatchId(convertSelectors(defaultAllocation(request, GATES)));
-  const { spec = {} } = converted;
-  const running = previewRepeat(converted, (query) =>
-    candidates
-      .filter(isInMatch)
-      .map((server) => ({ names: namesOf(server), server }))
-      .filter(({ names }) => isNamedBy(names, query)),
-  );
-  const { selectors, used, eligibility, refusal }: Selection = running
-    ? { selectors: [] }
-    : explainSelection(spec, candidates, GATES, cache.eligibility());
+  const { spec = {} } = withMatchId(convertSelectors(defaultAllocation(request, GATES)));
+  const ofKey = spec.idempotencyKey ? await previewKey(transport, request) : {};
+  const { selectors, used, eligibility, refusal }: Selection =
+    ofKey.runningOn || ofKey.refusal
+      ? { selectors: [] }
+      : explainSelection(spec, candidates, GATES, cache.eligibility());
   const examples = (some: readonly GameServer[]): string[] =>
     some.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
   return {
     yaml: toYaml(request),
     curl: await curl(stringifyJson(allocatorRequest(request))),
     multiCluster: spec.multiClusterSetting?.enabled === true,
-    runningOn: running?.metadata.name,
     used,
     refusal,
+    ...ofKey,
     ...(eligibility?.rank === "LastResort" && { lastResort: eligibility.reason }),
     selectors: selectors.map(({ clauses, matched }) => ({
       candidates: candidates.length,
@@ -86,9 +79,7 @@ export async function allocate({ transport }: Backend, body: JsonObject): Promis
     })
     .catch((error: unknown) => Promise.reject(withPlainMessage(error)));
   const { status } = GAMESERVERALLOCATIONS.decode(response as JsonObject);
-  // The address may have another match by now.
-  if (status?.ended)
-    return { state: "UnAllocated", name: "", addresses: [], refusal: "this match has ended, so use another ID" };
+  if (status?.ended) return { state: "UnAllocated", name: "", addresses: [], refusal: MATCH_HAS_ENDED };
   return {
     replayed: status?.replayed,
     refusal: status?.errorInfo?.metadata?.message,

@@ -150,6 +150,7 @@ export class IdempotencyKey implements Key {
   }
 
   async #recordResult(server: GameServer): Promise<void> {
+    if (this.#ticket.call.dryRun) return;
     const attempt = this.#record.state?.attempt;
     await this.#record.storeResult(server);
     const { cache, recentKeys } = this.#context;

@@ -141,14 +141,14 @@ export class KeyRecord {
     if (isDns1123Label(this.#requester.namespace).length > 0) return undefined;
     const { namespace } = this.#requester;
     this.#stored = await this.#call(kind, (client) => unlessDeleted(client.get(ALLOCATIONKEYS, namespace, this.#name)));
-    const { spec } = this.#requester;
+    const { spec, call } = this.#requester;
     if (!this.state || !this.#hashes || isRepeat(spec, this.#hashes, this.state)) return this.state;
     const matchId = matchIdIn(spec.metadata);
     const match = matchId ? ` (match ID ${quoted(matchId)})` : "";
-    throw statusError(
-      "Conflict",
-      `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request${match}`,
-    );
+    const problem = "was already used with a different request";
+    // The caller has not written a key that comes from its match ID.
+    if (matchId && call.followsMatch) throw statusError("Conflict", `the match ID ${quoted(matchId)} ${problem}`);
+    throw statusError("Conflict", `spec.idempotencyKey: ${quoted(this.#key)} ${problem}${match}`);
   }
 
   /** Reads the server that the record names, bypassing the cache. */
@@ -236,8 +236,9 @@ export class KeyRecord {
     this.#stored = undefined;
   }
 
-  /** Throws `StaleRecord` if the server has changed since it was read. */
+  /** Throws `StaleRecord` if the server has changed since it was read. A dry run goes on as if the update had succeeded. */
   updateServer(server: GameServer, kind: CallKind = "record"): Promise<GameServer> {
+    if (this.#requester.call.dryRun) return Promise.resolve(server);
     return this.#call(kind, (client) => client.update(GAMESERVERS, server), true);
   }
 
@@ -248,7 +249,9 @@ export class KeyRecord {
   /** Makes an API call in its turn. An error becomes `StaleRecord` if a retry can help, and otherwise `NotRecorded`. */
   #call<T>(kind: CallKind, call: (client: Client) => Promise<T>, hasExisted = false): Promise<T> {
     const { admission, client } = this.#context;
-    return admission.run(kind, this.#requester, () =>
+    // Nothing depends on a dry run, so it takes no slot that outlasts its caller.
+    const lane = kind === "record" && this.#requester.call.dryRun ? "lookup" : kind;
+    return admission.run(lane, this.#requester, () =>
       call(client).catch((error: Error) => {
         const hasChanged = isConflict(error) || isAlreadyExists(error) || (hasExisted && isNotFound(error));
         const canRetry = hasChanged || !isRejected(error) || error.status.code === 429;

@@ -4,7 +4,7 @@ import { statusError } from "#api/meta/status.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
-import type { Ticket } from "../select/ticket.ts";
+import type { Key, Ticket } from "../select/ticket.ts";
 import type { Dispatcher } from "../write/dispatcher.ts";
 import { type KeyContext, NotRecorded, retrying } from "./key-record.ts";
 
@@ -52,16 +52,26 @@ async function replayOrAllocate(
   ticket: Ticket,
   { isRetry, waits }: Pass,
 ): Promise<AllocationResult> {
-  const { keys, call, spec } = ticket;
+  const { keys } = ticket;
   for (const key of keys) {
-    const earlier = await key.check?.(isRetry);
-    if (earlier) return call.followsMatch ? earlier : unlessExcluded(earlier, spec);
+    const earlier = await earlierResult(key, ticket, isRetry);
+    if (earlier) return earlier;
   }
   ticket.waits = waits;
   // The committer records the keys just before it writes the server.
   const result = await dispatcher.submit(ticket);
   for (const key of keys) await key.finish(result);
   return result;
+}
+
+/** The result that a key already has, if the request may get it. */
+export async function earlierResult(
+  key: Key,
+  { call, spec }: Ticket,
+  isRetry: boolean,
+): Promise<AllocationResult | undefined> {
+  const earlier = await key.check?.(isRetry);
+  return earlier && !call.followsMatch ? unlessExcluded(earlier, spec) : earlier;
 }
 
 /** Two passes. The first does not wait, so that a repeat gets its result at once even if no server is available. */

@@ -46,6 +46,7 @@ export class Observer {
   readonly runnables: readonly Runnable[];
   readonly #metrics: AllocationMetrics | undefined;
   readonly #calls: OpenCalls | undefined;
+  readonly #reporter: RequestReporter;
   readonly #clock: Clock;
   /** For a request with `loadSeconds`, the outcome of its latest allocation. */
   readonly #loading = new WeakMap<GameServerAllocation, Outcome>();
@@ -60,9 +61,10 @@ export class Observer {
       reporter.count(namespace, kind);
     };
     this.#metrics = metrics;
+    this.#reporter = reporter;
     this.#clock = clock;
     this.#calls = isProcessor ? undefined : new OpenCalls(count, clock);
-    this.runnables = this.#calls ? [reporter, this.#calls] : [];
+    this.runnables = this.#calls ? [reporter, this.#calls] : [reporter];
   }
 
   /** Counts the call. It must surround the wait for the load, which can allocate several times. */
@@ -105,6 +107,12 @@ export class Observer {
     const rejected = isKnown ? "KnownCaller" : "UnknownCaller";
     const kind = { outcome: "Failed", rejected, message: message.slice(0, MAX_MESSAGE_LENGTH) } as const;
     this.#calls?.begin(undefined)({ namespace, kind });
+  };
+
+  /** Counts a search that passed a running match only because it lacked these values. */
+  readonly skippedPrivate = (skip: { namespace: string; fleet: string; parameters: readonly string[] }): void => {
+    for (const privateParameter of skip.parameters)
+      this.#reporter.count(skip.namespace, { outcome: "NoRoom", fleet: skip.fleet || undefined, privateParameter });
   };
 
   #begin(

@@ -50,8 +50,19 @@ export class RequestCounts {
   }
 
   #groupOf(kind: RequestKind): Group {
-    const { outcome, multiCluster, passedOn, retried, rejected, reason, message, selectors, ...named } = kind;
-    const bare = { outcome, multiCluster, passedOn, retried, rejected, reason, message };
+    const {
+      outcome,
+      multiCluster,
+      passedOn,
+      retried,
+      rejected,
+      reason,
+      message,
+      privateParameter,
+      selectors,
+      ...named
+    } = kind;
+    const bare = { outcome, multiCluster, passedOn, retried, rejected, reason, message, privateParameter };
     const max = outcome === "Served" ? MAX_GROUPS.withServedFleet : MAX_GROUPS.withName;
     return (
       (selectors && this.#find(kind, MAX_GROUPS.withSelectors)) ??

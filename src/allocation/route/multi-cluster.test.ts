@@ -326,6 +326,18 @@ test("another cluster is asked for a named match in a dry run, and an excluded s
   expect(dryRuns).toEqual([true, false, true]);
 });
 
+test("a dry run whose key or match is in another cluster says that it cannot go there", async () => {
+  const far = await openTestCluster([serverOf("far"), serverOf("spare")]);
+  const { allocate } = await openOrigin([await remote(far.allocate), LOCAL]);
+  for (const spec of [{ idempotencyKey: "k" }, { matchId: "m" }]) {
+    await allocate(spec);
+    for (const enabled of [false, true])
+      await expect(allocate({ ...spec, multiClusterSetting: { enabled } }, { dryRun: true })).rejects.toThrow(
+        "a dry run cannot be sent",
+      );
+  }
+});
+
 test("a confirmation follows its key to the other cluster, with or without the multi-cluster setting", async () => {
   const far = await openTestCluster([serverOf("far"), serverOf("spare")]);
   const { allocate } = await openOrigin([await remote(far.allocate), LOCAL]);

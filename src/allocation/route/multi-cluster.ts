@@ -109,13 +109,14 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       hasAlternative: received.hasAlternative || hasForwardedAlternative(spec),
       ...followingOf(spec),
     };
+    if (call.dryRun && call.home?.policy && endpointsOf(call.home.policy).length > 0)
+      throw badRequest(NO_REMOTE_DRY_RUN);
     if (call.home) return goHome(request, call, local);
     if (spec.confirm) return confirm(request, call, local);
     if (call.dryRun && isForwarded(spec)) return local(request, { ...call, isSearch: true });
     const { enabled = false } = spec.multiClusterSetting ?? {};
     const mayBePinned =
       Boolean(spec.idempotencyKey) &&
-      !call.dryRun &&
       !isForwarded(spec) &&
       (enabled || monitor.mayHavePolicies(metadata.namespace ?? ""));
     const inCluster = enabled ? namingRegion(local) : local;

@@ -18,6 +18,8 @@ export interface CompiledSelector extends Query, NameTests {
   /** From `labelTerms`. */
   readonly labels: readonly string[];
   readonly source: GameServerSelector;
+  /** As `matches`, but without the condition on private parameters. */
+  readonly matchesIfPublic: Query["matches"];
 }
 
 export const scopeName = (namespace: string | undefined, state: CompiledSelector["state"]): string =>

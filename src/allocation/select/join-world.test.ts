@@ -58,21 +58,13 @@ const WITH_ROOM = { lists: { players: { minAvailable: 1n } } };
 
 test.each<GameServerAllocationSpec>([
   { exclusiveKey: "r1", selectors: [byLabel(ROOM), {}] },
-  { exclusiveKey: "r1", selectors: [byLabel(ROOM)] },
   { exclusiveKey: "r1", selectors: [{ ...byLabel(ROOM), ...WITH_ROOM }, {}], metadata: { labels: ROOM } },
   { exclusiveKey: "castle", selectors: [byLabel(ROOM), {}] },
-])("a world opens on the one match that has the caller's own label (%#)", async (spec) => {
+])("a world does not open on a match merely because no other has its label (%#)", async (spec) => {
   const { send } = await open();
   await send({ metadata: { labels: { room: "r0" } } });
   const host = await send({ metadata: { labels: ROOM } });
-  expect([host, await send(spec)]).toEqual(["b", "b"]);
-});
-
-test("a world opens on its room while a Ready server still has the label from an earlier match", async () => {
-  const { world, send } = await open();
-  await send({ metadata: { labels: ROOM } });
-  await world.make(serverOf("d", {}, { ...FLEET, ...ROOM }));
-  expect(await send({ exclusiveKey: "r1", selectors: [byLabel(ROOM), {}] })).toBe("a");
+  expect([host, await send(spec)]).toEqual(["b", "c"]);
 });
 
 test.each<[string, GameServerAllocationSpec]>([

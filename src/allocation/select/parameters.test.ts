@@ -3,7 +3,11 @@ import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { LaunchParameter } from "#api/agones/gameserver/launch.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { stringifyJson } from "#api/meta/json.ts";
+import { decideRequests } from "#diagnosis/allocations/decide-requests.ts";
+import { resultOf } from "#rules/allocation/recent-requests.ts";
 import { parametersOf } from "#rules/gameserver/launch.ts";
 import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
@@ -102,7 +106,7 @@ test("a world keeps the settings that opened it, and a key those of its first re
   expect(await ask({ exclusiveKey: "island", parameters: { MAP: "forest" } })).toBe(opened);
   const first = await ask({ matchId: "m", parameters: { MAP: "dunes" } });
   expect(await ask({ matchId: "m", parameters: { MAP: "dunes" } })).toBe(first);
-  expect(await ask({ matchId: "m", parameters: { MAP: "forest" } })).toMatch(/idempotencyKey/);
+  expect(await ask({ matchId: "m", parameters: { MAP: "forest" } })).toMatch(/^the match ID "m" was already used/);
 });
 
 test.for([{}, { exclusiveKey: "island" }])(
@@ -132,7 +136,10 @@ const inAnyWorld = (operator: string): GameServerAllocationSpec => ({
 test.for<[string, GameServerAllocationSpec]>([
   ["a label that one server has", { selectors: [running({ mode: "race" })] }],
   ["that label, or else a new server", { selectors: [running({ mode: "race" }), { matchLabels: { spare: "yes" } }] }],
-  ["that label, to open a world", { selectors: [running({ mode: "race" })], exclusiveKey: "race" }],
+  [
+    "a tag, to open a world",
+    { selectors: [{ ...running({}), lists: { modes: { containsValue: "ranked" } } }], exclusiveKey: "race" },
+  ],
   ["a value of the template", { selectors: [{ ...running({}), lists: { modes: { containsValue: "race" } } }] }],
   [
     "a tag that its allocation added",
@@ -158,14 +165,15 @@ test.for<[string, GameServerAllocationSpec]>([
   ["that would also open the room", { selectors: [room, fleet], metadata: { labels: room.matchLabels } }],
   ["beside a condition on capacity", { selectors: [{ ...room, lists: { players: { minAvailable: 1n } } }] }],
   ["that the game has set", { selectors: [{ ...room, matchLabels: { "agones.dev/sdk-room": "r1" } }, fleet] }],
-])("a room code %s needs the match's password, but not its map", async ([, spec]) => {
+])("a room code %s needs the match's password and its map", async ([, spec]) => {
   for (const password of [{ name: "PASSWORD" }, { name: "PASSWORD", default: "unguessable" }]) {
     const { status, ...server } = launching("a", MAP, password);
     const { ask } = await open({ ...server, status: { ...status, lists: { players: { capacity: 9n, values: [] } } } });
     const labels = { room: "r1", "agones.dev/sdk-room": "r1" };
     await ask({ metadata: { labels }, parameters: { MAP: "dunes", PASSWORD: "secret" } });
     expect(await ask(spec)).toBe("UnAllocated");
-    expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a dunes secret");
+    expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("UnAllocated");
+    expect(await ask({ ...spec, parameters: { MAP: "dunes", PASSWORD: "secret" } })).toBe("a dunes secret");
   }
 });
 
@@ -189,7 +197,7 @@ test.for<[LaunchParameter, string[]]>([
   [{ name: "TOKEN_SET", default: "harbor", private: false }, Object.keys(SEARCHES)],
   [{ name: "WORD", private: true }, []],
   [{ name: "WORD", default: "harbor", private: true }, []],
-  [{ name: "MAP", default: "harbor" }, ["roomCode", "joinOrCreate", "roomWithSpace"]],
+  [{ name: "MAP", default: "harbor" }, []],
   [{ name: "MAP" }, []],
   [{ name: "TOKEN_SET", default: "harbor" }, []],
 ])("without the host's value of %j, these searches join: %j", async ([parameter, joining]) => {
@@ -214,10 +222,36 @@ test("each parameter follows its own declaration, and the explanation names a mi
   const { ask, explain } = await open(launching("a", ANY_MAP, PASSWORD, { name: "MODE", default: "ctf" }));
   await ask({ parameters: { MAP: "dunes", PASSWORD: "secret", MODE: "duel" } });
   const why = (parameters: Record<string, string>) => explain({ ...BACKFILL, parameters });
-  expect(await why({ MODE: "duel" })).toEqual([expect.stringContaining("private parameters")]);
-  expect(await why({ PASSWORD: "secret" })).toEqual([expect.stringContaining("private: false")]);
+  expect(await why({ MODE: "duel" })).toEqual([expect.stringMatching(/private parameter \(PASSWORD\)$/)]);
+  expect(await why({})).toEqual([expect.stringMatching(/private parameter \(MODE, PASSWORD\)$/)]);
+  expect(await why({ PASSWORD: "secret" })).toEqual([expect.stringMatching(/private parameter \(MODE\)$/)]);
   expect(await why({ PASSWORD: "wrong" })).toEqual(["takes the parameters"]);
   expect(await why({ PASSWORD: "secret", MODE: "duel" })).toEqual([]);
+});
+
+test("searches that pass a match only for a private value are reported by the parameter's name, and counted once", async () => {
+  const { world, ask } = await open(lobby("a", ANY_MAP, PASSWORD), lobby("b", ANY_MAP, PASSWORD));
+  const reported = async () => {
+    await world.clock.advance(20_000);
+    const { items } = await world.api.client.list(ALLOCATIONDEMANDS);
+    expect(stringifyJson(items)).not.toContain("secret");
+    return decideRequests(items, world.clock.now());
+  };
+  await ask({ ...inRoom, parameters: { MAP: "dunes", PASSWORD: "secret" } });
+  const others: GameServerAllocationSpec[] = [
+    { selectors: [running({ room: "r2" })] },
+    { selectors: [{ ...room, lists: { players: { minAvailable: 10n } } }] },
+    { selectors: [room], parameters: { PASSWORD: "" } },
+    { selectors: [room], parameters: { MAP: "forest" } },
+  ];
+  for (const search of others) expect(await ask(search)).toBe("UnAllocated");
+  expect((await reported()).filter(({ privateParameter }) => privateParameter)).toEqual([]);
+
+  expect(await ask({ selectors: [room] })).toBe("UnAllocated");
+  expect(await ask({ selectors: [room, fleet] })).toBe("b harbor ");
+  const { notes, calls = [] } = Object.groupBy(await reported(), (each) => (resultOf(each) ? "calls" : "notes"));
+  expect(notes).toMatchObject([{ fleet: "arena", privateParameter: "PASSWORD", count: 2 }]);
+  expect(calls.reduce((sum, { count }) => sum + count, 0)).toBe(7);
 });
 
 test("a search that finds only a private match starts one with the defaults, which others join", async () => {

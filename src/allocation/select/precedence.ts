@@ -1,7 +1,6 @@
 /** Applies the order of selectors and eligibility to the index, and then a canary's weight. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { mayOpenWorld } from "#rules/allocation/named-match.ts";
 import { type Find, findByPrecedence, findByTier } from "#rules/allocation/precedence.ts";
 import { ELIGIBILITY, type Eligibility, isTerminatingMatch, LEAVING } from "#rules/gameserver/eligibility.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
@@ -35,9 +34,8 @@ export function selectServer(
   weights: VersionWeights,
   find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
-  const { namespace, selectors: all, world, spec, accepted, suspects } = ticket;
+  const { namespace, selectors, accepted, suspects } = ticket;
   const peers = cache.peersIn(namespace);
-  const selectors = world ? all.filter(({ source }) => mayOpenWorld(source, spec, peers)) : all;
   return findByPrecedence(selectors, peers, accepted, find, ({ server }, selector, eligibility) => {
     const turn = weights.otherTurn(ticket, server);
     const other = turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);

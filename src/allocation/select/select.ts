@@ -3,17 +3,10 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import {
-  avoidsReplaced,
-  mayHaveRoomCode,
-  nameTests,
-  type Peers,
-  surelyNamesMatch,
-} from "#rules/allocation/named-match.ts";
-import { hasParameters, parameterClauses } from "#rules/allocation/parameters.ts";
+import { nameTests, replacementTest, seatedPlayersIn, worldOpeningTest } from "#rules/allocation/named-match.ts";
+import { givenValuesClause, hasParameters, privateValuesClause } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
-import { isWhollyReplaced } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { keyOf } from "../admit/job.ts";
 import type { Bucket, Query } from "./bucket.ts";
@@ -32,7 +25,6 @@ export function compileSelectors(
   gates: FeatureGates,
   maxListItems?: number,
   serversWith?: (value: string) => IteratorObject<GameServer>,
-  peers?: Peers,
 ): CompiledSelector[] {
   const packed = spec.scheduling !== "Distributed";
   const priorities = gates.CountsAndLists ? (spec.priorities ?? []) : [];
@@ -41,13 +33,10 @@ export function compileSelectors(
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
-    const [skipsWorlds, skipsReplaced] = [avoidsWorlds(selector), avoidsReplaced(selector, spec, peers)];
-    const matches: Matcher = (server) =>
-      isMatch(server) &&
-      !isKeptForCheck(server, selector) &&
-      !(skipsWorlds && readMatch(server).world) &&
-      !(skipsReplaced && isWhollyReplaced(server));
-    return { selector, state, skipsReplaced, matches };
+    const skipsWorlds = avoidsWorlds(selector);
+    const isOpen: Matcher = (server) =>
+      isMatch(server) && !isKeptForCheck(server, selector) && !(skipsWorlds && readMatch(server).world);
+    return { selector, state, matches: both(isOpen, replacementTest(selector)) };
   });
   // A named world is joined whatever the selectors say.
   const select: Matcher = (server) =>
@@ -65,10 +54,12 @@ export function compileSelectors(
   const requestKey = [need, isAllowed && [...excluded], hasParameters(spec) && spec.parameters]
     .map((each) => (each ? keyOf(each) : ""))
     .join("");
-  return selectors.map(({ selector, state, skipsReplaced, matches }) => {
+  return selectors.map(({ selector, state, matches }) => {
     const scope = scopeName(namespace, state);
-    const hasCode = mayHaveRoomCode(selector, spec, peers);
-    const ofParameters = parameterClauses(spec, selector, hasCode).map((clause) => clause.matches);
+    const mayOpenWorld = worldOpeningTest(selector, spec);
+    const [ofGiven] = givenValuesClause(spec, selector);
+    const [ofPrivate] = privateValuesClause(spec, selector);
+    const matchesIfPublic = [hasSeats, isAllowed, mayOpenWorld, ofGiven?.matches].reduce<Matcher>(both, matches);
     return {
       scope,
       state,
@@ -76,8 +67,9 @@ export function compileSelectors(
       source: selector,
       ...nameTests(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
-      matches: [hasSeats, isAllowed, ...ofParameters].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey + keyOf([hasCode, skipsReplaced, surelyNamesMatch(selector, spec)]),
+      matches: both(matchesIfPublic, ofPrivate?.matches),
+      matchesIfPublic,
+      selectorKey: keyOf(selector) + requestKey + keyOf([!mayOpenWorld, seatedPlayersIn(selector, spec)]),
       preference,
       preferenceKey,
     };

@@ -92,6 +92,9 @@ const RecentRequests = Type.Object({
   ),
   reason: Type.Optional(text("WORLD_UNAVAILABLE, LOAD_TIMEOUT or ANNOTATIONS_FULL, if they failed for that reason.")),
   message: Type.Optional(text("The error of the last one.")),
+  privateParameter: Type.Optional(
+    text("They passed a running match because they lacked this parameter's value. Other groups count their calls."),
+  ),
   lastTime: Type.String({ format: "date-time", description: "When the last one ended." }),
   counts: MapOf(Int32({ minimum: 0 }), {
     description: "How many ended in each 30 seconds, by the start in seconds since the epoch.",
@@ -116,7 +119,9 @@ const AllocationDemandSpec = Type.Object({
   ),
   // These are not in `recent`, whose entries all count as refusals.
   otherRecent: Type.Optional(
-    ArrayOf(RecentRequests, { description: "The retries and unknown callers of that time, which are not calls." }),
+    ArrayOf(RecentRequests, {
+      description: "The retries, unknown callers and passed private matches of that time, which are not calls.",
+    }),
   ),
   expiring: Type.Optional(
     ArrayOf(ExpiringCredential, { description: "The process's tokens and certificates that expire soon." }),

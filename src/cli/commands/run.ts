@@ -314,6 +314,7 @@ function typedCommand(command: readonly string[], options: RunOptions): string {
   const words = [
     ...env.map(({ name }) => `--env=${name}`),
     ...Object.keys(parameter).map((name) => `--parameter=${name}`),
+    ...(options.public ?? []).map((name) => `--public=${name}`),
     ...(copy ? [`--copy=${copy}`] : []),
     ...(reuse ? ["--reuse"] : []),
     ...(options.console ? ["--console"] : []),

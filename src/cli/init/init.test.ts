@@ -248,6 +248,18 @@ test("the wrapper of another version stays, and the new fleet gets its own", asy
   expect([wrapper, "stadion-wrap.mjs"].map((file) => readFileSync(file, "utf8"))).toEqual(["newer", "older"]);
 });
 
+test("--public declares a parameter as not private, and refuses another name", async () => {
+  const { run } = await inGameFolder();
+  const init = (name: string) =>
+    run(["init", "-f-", "--parameter=MAP=a", "--parameter=KEY=b", `--public=${name}`, "--", "./game"]);
+  expect(await init("MOP")).toMatchObject({ code: 2, err: expect.stringContaining('"MOP"') });
+  writeFileSync("fleet.yaml", (await init("MAP")).out);
+  expect(((await readManifests("fleet.yaml"))[0] as Fleet).spec.template.spec.launch?.parameters).toEqual([
+    { name: "KEY", default: "b" },
+    { name: "MAP", default: "a", private: false },
+  ]);
+});
+
 test("--players-command adds the wrapper and the counter, and takes no parameter as code", async () => {
   const { run } = await inGameFolder();
   const init = (query: string) =>

@@ -108,7 +108,7 @@ const FLEET_COMMENTS: Comments = {
   reuse: "Each match gets a new process in the same Pod.",
   launch: "Stadion starts and stops the game, and sets PORT.",
   parameters:
-    "The settings that a match can choose. A value is one word, unless you give it a pattern.\nAdd private: true to one that players must know to join, such as a password, and private: false to the others.",
+    "The settings that a match can choose. A value is one word, unless you give it a pattern.\nA search joins a match only if it sends the same values. Add private: false to a setting that is no secret, such as a map.",
   readyOnPort: "The game needs no SDK. It is ready once it listens on this port.",
   stopTarget: "Who gets the stop signal: the Command below, or the Game that holds the port.",
   health: "A server is replaced if Health() is not called for this many periods.",

@@ -38,7 +38,7 @@ import { isNotable, type Share, type Shares } from "./decide-notable.ts";
 import { replacedWarning } from "./decide-replaced.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";
-import { expiringCredentials, listsFull, unknownCallers } from "./decide-warnings.ts";
+import { expiringCredentials, listsFull, missingPrivateValues, unknownCallers } from "./decide-warnings.ts";
 
 export interface AllocationSnapshot extends Hosts {
   readonly fleets: readonly Fleet[];
@@ -79,8 +79,12 @@ type Loss = (typeof LOSSES)[number];
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export function decideAllocationStatus(snapshot: AllocationSnapshot): AllocationStatus {
   const { now, records = [] } = snapshot;
-  const { known: requests = [], unknown = [] } = Object.groupBy(snapshot.requests ?? [], (group) =>
-    resultOf(group) ? "known" : "unknown",
+  const {
+    known: requests = [],
+    unknown = [],
+    skips = [],
+  } = Object.groupBy(snapshot.requests ?? [], (group) =>
+    resultOf(group) ? "known" : group.privateParameter ? "skips" : "unknown",
   );
   const facts = factsOf(snapshot);
   const factsIn = Map.groupBy(facts, ({ fleet }) => fleet.metadata.namespace);
@@ -158,6 +162,7 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     ...regionsIn.values().map(regionDown),
     ...facts.map(listsFull),
     ...[...facts.map(replacedWarning), ...facts.filter(lacksServers).map(fullAnnotationsWarning)].filter(isUnsaid),
+    ...missingPrivateValues(skips),
     ...expiringCredentials(snapshot.expiring, now),
     unknownCallers(unknown),
   ];

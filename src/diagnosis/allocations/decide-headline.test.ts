@@ -263,3 +263,10 @@ test("Ready servers whose lists are still full are named, and are the cause once
   const status = decide({ fleets, servers, ...reports({ recent: [calls("NoServer", 2, party)] }) });
   expect(status).toMatchObject({ state: "Refusing", causes: [{ ...cause, requests: 2 }] });
 });
+
+test("searches that lacked a private value are a warning that names the parameter, and are no calls", () => {
+  const otherRecent = [calls("NoRoom", 2, { privateParameter: "LOBBY_KEY" })];
+  const cause = { reason: "PrivateValueMissing", message: expect.stringContaining("LOBBY_KEY"), fleets: [] };
+  const status = decide(reports({ recent: [calls("Served", 8)], otherRecent }));
+  expect(status).toMatchObject({ state: "Serving", served: 8, noRoom: 0, causes: [cause] });
+});

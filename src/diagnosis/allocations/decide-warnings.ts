@@ -27,6 +27,21 @@ export function unknownCallers(requests: readonly Requests[]): Finding | undefin
   );
 }
 
+/** One for each fleet in which searches have passed a running match only because they lacked a private value. */
+export function missingPrivateValues(skips: readonly Requests[]): Finding[] {
+  return [...Map.groupBy(skips, ({ namespace, fleet = "" }) => `${namespace}/${fleet}`)].map(([subject, groups]) => {
+    const { namespace, fleet } = groups[0] as Requests;
+    const each = groups.map(({ privateParameter, count }) => `${privateParameter} (${counted(count, "request")})`);
+    return {
+      reason: "PrivateValueMissing",
+      subject,
+      message: `In ${fleet ? `fleet ${fleet}` : `namespace ${namespace}`}, searches passed a running match only because they lacked the value of a private parameter: ${listed(each.sort())}.`,
+      advice:
+        "Have guests send the match's value, or declare a parameter that is no secret with private: false. A search that is meant to pass such matches can send the default",
+    };
+  });
+}
+
 /** One for each kind. */
 export function expiringCredentials(credentials: readonly ExpiringCredential[], now: number): Finding[] {
   const sorted = credentials.toSorted((a, b) => Date.parse(a.expiresAt) - Date.parse(b.expiresAt));

@@ -28,6 +28,7 @@ export const CAUSE_NAMES = {
   AnnotationsFull: "Annotations full",
   RequestsFail: "Requests fail",
   ListsFull: "Lists still full",
+  PrivateValueMissing: "Private value missing",
   CredentialsExpiring: "Credentials expire",
   UnknownCallers: "Unknown callers",
 } as const;

@@ -9,12 +9,11 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
-import { isWhollyReplaced } from "../match/marks.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
-import { avoidsReplaced, mayHaveRoomCode, mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
-import { parameterClauses } from "./parameters.ts";
+import { nameTests, type Peers, replacementTest, worldOpeningTest } from "./named-match.ts";
+import { givenValuesClause, privateValuesClause } from "./parameters.ts";
 import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
@@ -47,19 +46,20 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
     ...when(excluded.size > 0, "is not in excludeServers", ({ metadata }) => !excluded.has(metadata.name ?? "")),
   ];
   return (spec.selectors ?? []).values().map((selector) => {
-    const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
     const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : accepted;
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
         { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
-        ...when(avoidsReplaced(selector, spec, peers), "has not been replaced", (server) => !isWhollyReplaced(server)),
-        ...parameterClauses(spec, selector, mayHaveRoomCode(selector, spec, peers)),
+        ...clauseOf("has not been replaced", replacementTest(selector)),
+        ...givenValuesClause(spec, selector),
         ...ofRequest,
         ...eligibilityClauses(eligibilityOf, reachable, chosen),
         ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
-        ...when(isUnusable, "has no match, or one that the request names", () => false),
+        ...clauseOf("has no match, or one that the request names", worldOpeningTest(selector, spec)),
+        // Late, so that the missing values would get the servers that it removes.
+        ...privateValuesClause(spec, selector),
         ...extra,
       ],
     };
@@ -77,6 +77,9 @@ export const joinClauses = (key: string, host: GameServer, isTaken: boolean): Cl
 
 const when = (applies: boolean, clause: string, matches: Clause["matches"]): Clause[] =>
   applies ? [{ clause, matches }] : [];
+
+const clauseOf = (clause: string, matches: Clause["matches"] | undefined): Clause[] =>
+  matches ? [{ clause, matches }] : [];
 
 /** The condition that each eligibility fails, from worst to best. */
 const CONDITIONS: readonly (readonly [readonly Eligibility[], string])[] = [
@@ -118,13 +121,14 @@ export function traceSelectors(selectors: Iterable<Clauses>, servers: readonly G
   for (const { own, implied } of selectors) {
     const clauses = [];
     let remaining = servers;
-    for (const [position, { clause, matches }] of [...own, ...implied].entries()) {
+    for (const [position, { clause, matches, detail }] of [...own, ...implied].entries()) {
       tests += remaining.length;
       if (tests > MAX_EXPLAIN_TESTS) return traces;
       const [kept, removed]: [GameServer[], GameServer[]] = [[], []];
       for (const server of remaining) (matches(server) ? kept : removed).push(server);
       remaining = kept;
-      if (position < own.length || removed.length > 0) clauses.push({ clause, removed });
+      if (position < own.length || removed.length > 0)
+        clauses.push({ clause: detail ? `${clause} (${detail(removed)})` : clause, removed });
     }
     traces.push({ clauses, matched: remaining });
   }

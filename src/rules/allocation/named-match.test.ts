@@ -4,15 +4,8 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
-import {
-  avoidsReplaced,
-  certainNameTest,
-  mayHaveRoomCode,
-  mayOpenWorld,
-  nameTests,
-  type Peers,
-  searchOf,
-} from "./named-match.ts";
+import { certainNameTest, nameTests, type Peers, replacementTest, searchOf, worldOpeningTest } from "./named-match.ts";
+import { replacedServer } from "./testing/replaced-server.ts";
 
 const FLEET = { [FLEET_LABEL]: "arena" };
 const LABELS = { match: "m", room: "r1", "agones.dev/sdk-room": "r1", open: "true", host: "it", world: "castle" };
@@ -31,7 +24,7 @@ interface Case extends Omit<GameServerAllocationSpec, "selectors"> {
   readonly others?: readonly GameServer[];
 }
 
-/** `Y` where the name has that effect. For private parameters, `?` is the table's "Some". */
+/** `Y` where the name has that effect. */
 function answers({ by, or, match = MATCH, others = [IDLE], ...rest }: Case): string {
   const selector = { gameServerState: "Allocated", ...by } as const;
   const spec = { ...rest, selectors: [selector, ...(or ? [or] : [])] };
@@ -49,11 +42,11 @@ function answers({ by, or, match = MATCH, others = [IDLE], ...rest }: Case): str
     namesMatch(peers),
     namesTerminatingMatch(peers),
     searchOf(spec).length > 0,
-    certainNameTest(selector, spec)(match) || (mayHaveRoomCode(selector, spec, peers) && "?"),
-    mayOpenWorld(selector, { exclusiveKey: "island", ...spec }, peers),
-    !avoidsReplaced(selector, spec, peers),
+    certainNameTest(selector, spec)(match),
+    worldOpeningTest(selector, { exclusiveKey: "island", ...spec })?.(match) ?? true,
+    replacementTest(selector)?.(replacedServer(match)) ?? true,
   ]
-    .map((each) => (each === "?" ? each : each ? "Y" : "-"))
+    .map((each) => (each ? "Y" : "-"))
     .join(" ");
 }
 
@@ -91,21 +84,21 @@ test.for<[string, string, Case]>([
   ["Y Y - - - Y", "a player beside capacity", { by: { ...PLAYER, ...WITH_ROOM } }],
   ["Y Y Y Y Y Y", "a player with a seat, beside capacity", { by: { ...PLAYER, ...WITH_ROOM }, ...seatIn("players") }],
 
-  ["Y Y - ? Y Y", "a room code", { by: CODE, or: READY }],
+  ["Y Y - - - -", "a room code", { by: CODE, or: READY }],
   ["- - - - - -", "a code that the request changes", { by: CODE, or: READY, ...sets({ room: "r2" }) }],
-  ["- - - ? - Y", "a code beside capacity", { by: { ...CODE, ...WITH_ROOM }, or: READY }],
-  ["Y - - ? - Y", "a repeated code beside capacity", { by: { ...CODE, ...WITH_ROOM }, ...sets({ room: "r1" }) }],
+  ["- - - - - -", "a code beside capacity", { by: { ...CODE, ...WITH_ROOM }, or: READY }],
+  ["Y - - - - -", "a repeated code beside capacity", { by: { ...CODE, ...WITH_ROOM }, ...sets({ room: "r1" }) }],
   [
-    "Y - - ? Y Y",
+    "Y - - - - -",
     "a code with a counter's change",
     { by: CODE, or: READY, counters: { rooms: { action: "Increment", amount: 1n } } },
   ],
   ["Y - - - - -", "a backfill by the code", { by: CODE, or: CODE }],
-  ["Y Y - ? - -", "join or create", { by: CODE, or: READY, ...sets({ room: "r1" }) }],
-  ["Y Y - ? - Y", "a game's code", { by: { matchLabels: { "agones.dev/sdk-room": "r1" } }, or: READY }],
-  ["Y Y - ? - Y", "a code that only joins", { by: CODE }],
-  ["Y Y - ? - Y", "a code in a fleet of one", { by: CODE, or: READY, others: [] }],
-  ["- - - - - Y", "a code in an expression", { by: codeIn("r1", "r2"), or: READY }],
+  ["Y Y - - - -", "join or create", { by: CODE, or: READY, ...sets({ room: "r1" }) }],
+  ["Y Y - - - -", "a game's code", { by: { matchLabels: { "agones.dev/sdk-room": "r1" } }, or: READY }],
+  ["Y Y - - - -", "a code that only joins", { by: CODE }],
+  ["Y Y - - - -", "a code in a fleet of one", { by: CODE, or: READY, others: [] }],
+  ["- - - - - -", "a code in an expression", { by: codeIn("r1", "r2"), or: READY }],
   ["- - - - - -", "a backfill by an expression", { by: codeIn("r1"), or: codeIn("r1") }],
   [
     "- - - - - -",
@@ -115,11 +108,10 @@ test.for<[string, string, Case]>([
   ["- - - - - -", "a flag", { by: { matchLabels: { open: "true" } }, or: READY }],
 
   ["Y Y - Y Y Y", "the server's name", { by: { matchLabels: { host: "it" } } }],
-  ["Y - - ? Y Y", "a world's name", { by: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" }],
   [
-    "Y - - - - Y",
-    "a world's name that also selects Ready servers",
-    { by: { matchLabels: { world: "castle" } }, or: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" },
+    "Y - - - - -",
+    "a code that is the name of its world",
+    { by: { matchLabels: { world: "castle" } }, exclusiveKey: "castle" },
   ],
   ["Y - - Y Y -", "a match ID, for a world", { by: ID, exclusiveKey: "castle" }],
 ])("%s for %s", ([expected, , request]) => {

@@ -1,5 +1,5 @@
 /** Tells selectors that name one running match from those that describe a kind of server. */
-import { FLEET_LABEL, GROUP, WORLD_LABEL } from "#api/agones/constants.ts";
+import { FLEET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type {
   CounterSelector,
@@ -9,12 +9,12 @@ import type {
 import { DEFAULT_SEAT_LIST } from "#api/allocation/limits.ts";
 import { memberOf } from "#api/meta/json.ts";
 import type { LabelSelectorRequirement } from "#api/meta/label-selector.ts";
+import { isWhollyReplaced } from "../match/marks.ts";
 import { MATCH_LABEL } from "../match/names.ts";
-import { isInMatch } from "../match/read.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
-/** The servers among which a selector may name one. */
+/** The servers among which a selector may name one. They decide only whether it reaches a last resort or a terminating node. */
 export interface Peers {
   /** The Ready and Allocated servers that have the label, and may take players. */
   withLabel(key: string, value: string): IteratorObject<GameServer>;
@@ -49,9 +49,6 @@ const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean 
 const mayBeName = ([key, value]: Name, spec: GameServerAllocationSpec): boolean =>
   key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (memberOf(spec.metadata?.labels, key) ?? value) === value;
 
-const possibleNames = ({ matchLabels }: GameServerSelector, spec: GameServerAllocationSpec): Name[] =>
-  Object.entries(matchLabels ?? {}).filter((label) => mayBeName(label, spec));
-
 /** Beside a condition on capacity, a label names a match only if the request would give it to a new one. */
 function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): Names {
   const { gameServerState, lists } = selector;
@@ -59,9 +56,9 @@ function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): 
   const members = Object.entries(lists ?? {}).flatMap(([key, { containsValue }]) =>
     containsValue ? [[key, containsValue] as const] : [],
   );
-  const labels = possibleNames(selector, spec).filter(
-    ([key]) => memberOf(spec.metadata?.labels, key) !== undefined || !asksForRoom(selector),
-  );
+  const labels = Object.entries(selector.matchLabels ?? {})
+    .filter((label) => mayBeName(label, spec))
+    .filter(([key]) => memberOf(spec.metadata?.labels, key) !== undefined || !asksForRoom(selector));
   return { members, labels };
 }
 
@@ -126,69 +123,49 @@ function playersIn(selector: GameServerSelector, spec: GameServerAllocationSpec)
   );
 }
 
-/** A world closes its server to strangers, so it opens on a running match only if the request names that match. */
-export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAllocationSpec, peers: Peers): boolean {
-  if (selector.gameServerState !== "Allocated" || surelyNamesMatch(selector, spec)) return true;
-  const { labels: names } = namesIn(selector, spec);
-  return Object.entries(selector.matchLabels ?? {}).some(([key, value]) => {
-    if (key === FLEET_LABEL) return false;
-    const isWorldName = value === spec.exclusiveKey && !selectsReadyBy(spec, key);
-    // A server that has returned to Ready still has the labels of its last match.
-    const [server, other] = peers
-      .withLabel(key, value)
-      .filter((each) => !isWorldName || isInMatch(each))
-      .take(2);
-    if (!server || other) return false;
-    if (isWorldName || value === server.metadata.name) return true;
-    return names.some(([name]) => name === key) && isCallersLabel(key, spec) && !isAloneInFleet(server, peers);
-  });
+type ServerTest = (server: GameServer) => boolean;
+
+/** Tests whether one of the selector's labels has the server's name as its value. */
+function serverNameTest({ matchLabels }: GameServerSelector): ServerTest {
+  const values = Object.entries(matchLabels ?? {}).flatMap(([key, value]) => (key === FLEET_LABEL ? [] : value));
+  return ({ metadata }) => values.includes(metadata.name ?? "");
+}
+
+const namesWorld = (selector: GameServerSelector): boolean =>
+  requiredLabels(selector).some(({ key }) => key === WORLD_LABEL);
+
+/**
+ * Tests whether a request may open its world on a server that the selector matches. A world closes its server to strangers, so a
+ * running match must be named: by its ID, a player or the server's name. Undefined if any server may.
+ */
+export function worldOpeningTest(selector: GameServerSelector, spec: GameServerAllocationSpec): ServerTest | undefined {
+  const needsName = spec.exclusiveKey && selector.gameServerState === "Allocated" && !surelyNamesMatch(selector, spec);
+  return needsName ? serverNameTest(selector) : undefined;
 }
 
 /**
  * Tests whether a selector that matches a server also names its match without a guess: by the match ID, a world, the server's
  * name or a player. A player is in a list of seats, where another list may hold tags. A value from the template is no player.
  */
-export function certainNameTest(
-  selector: GameServerSelector,
-  spec: GameServerAllocationSpec,
-): (server: GameServer) => boolean {
-  const isNamed =
-    memberOf(selector.matchLabels, MATCH_LABEL) !== undefined ||
-    requiredLabels(selector).some(({ key }) => key === WORLD_LABEL);
-  const values = Object.values(selector.matchLabels ?? {});
-  const players = playersIn(selector, spec).filter(
-    ([list]) => list === DEFAULT_SEAT_LIST || memberOf(spec.lists, list)?.holdSeconds,
-  );
-  return (server) =>
-    isNamed || values.includes(server.metadata.name ?? "") || players.some((each) => !hasMember(server.spec, each));
+export function certainNameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): ServerTest {
+  const isNamed = memberOf(selector.matchLabels, MATCH_LABEL) !== undefined || namesWorld(selector);
+  const namesServer = serverNameTest(selector);
+  const players = seatedPlayersIn(selector, spec);
+  return (server) => isNamed || namesServer(server) || players.some((each) => !hasMember(server.spec, each));
 }
 
-/** Whether a selector has a label that only one server has. That can be a room code, or a rare game mode. */
-export const mayHaveRoomCode = (selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean =>
-  selector.gameServerState === "Allocated" &&
-  possibleNames(selector, spec).some(
-    ([key, value]) => !selectsReadyBy(spec, key) && peers?.withLabel(key, value).drop(1).next().done,
-  );
+export const seatedPlayersIn = (selector: GameServerSelector, spec: GameServerAllocationSpec): Name[] =>
+  playersIn(selector, spec).filter(([list]) => list === DEFAULT_SEAT_LIST || memberOf(spec.lists, list)?.holdSeconds);
 
 /**
- * Whether a selector skips a server that all of its matches have left. That game may still run, so a player, or a label that
- * no other server has, reaches it. A match ID means the current server.
+ * Tests whether a selector may have a server that it matches, although all of that server's matches may have been replaced.
+ * Such a game may still run, so a list value, a world or the server's name reaches it. Undefined if the selector skips no server.
  */
-export function avoidsReplaced(selector: GameServerSelector, spec: GameServerAllocationSpec, peers?: Peers): boolean {
-  const hasPlayer = Object.values(selector.lists ?? {}).some(({ containsValue }) => containsValue);
-  if (selector.gameServerState !== "Allocated" || hasPlayer) return false;
-  // For a world, `mayOpenWorld` requires a name.
-  if (spec.exclusiveKey) return memberOf(selector.matchLabels, MATCH_LABEL) !== undefined;
-  // A backfill wants its label on a new server too, so it selects or sets it there.
-  const ofNewServer = readySelectors(spec).flatMap((ready) => [
-    ...requiredLabels(ready).map(({ key }) => key),
-    ...Object.keys(spec.metadata?.labels ?? {}),
-  ]);
-  return !requiredLabels(selector).some(({ key, values = [] }) => {
-    if (!peers || key === MATCH_LABEL || ofNewServer.includes(key)) return false;
-    const servers = new Set(values).values().flatMap((value) => peers.withLabel(key, value));
-    return values.every((value) => mayBeName([key, value], spec)) && servers.drop(1).next().done;
-  });
+export function replacementTest(selector: GameServerSelector): ServerTest | undefined {
+  const hasValue = Object.values(selector.lists ?? {}).some(({ containsValue }) => containsValue);
+  if (selector.gameServerState !== "Allocated" || hasValue || namesWorld(selector)) return undefined;
+  const namesServer = serverNameTest(selector);
+  return (server) => !isWhollyReplaced(server) || namesServer(server);
 }
 
 const requiredLabels = ({ matchLabels, matchExpressions }: GameServerSelector): LabelSelectorRequirement[] => [
@@ -201,22 +178,6 @@ const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServe
 
 const selectsReadyBy = (spec: GameServerAllocationSpec, key: string): boolean =>
   readySelectors(spec).some(({ matchLabels }) => memberOf(matchLabels, key) !== undefined);
-
-/**
- * Tells a label such as a room from one such as a game mode. A request for a mode wants it on a new server too, so it selects or
- * sets it there. A request that takes no Ready server shows neither, and may have a mistyped room code.
- */
-const isCallersLabel = (key: string, spec: GameServerAllocationSpec): boolean =>
-  !key.startsWith(`${GROUP}/`) &&
-  readySelectors(spec).length > 0 &&
-  !selectsReadyBy(spec, key) &&
-  memberOf(spec.metadata?.labels, key) === undefined;
-
-/** Even the labels of the template are unique to such a server. */
-function isAloneInFleet({ metadata }: GameServer, peers: Peers): boolean {
-  const fleet = metadata.labels?.[FLEET_LABEL];
-  return fleet !== undefined && peers.withLabel(FLEET_LABEL, fleet).drop(1).next().done === true;
-}
 
 /**
  * The leading selectors that surely name a match. Every cluster is asked for them before any takes a fallback.

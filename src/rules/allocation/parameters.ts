@@ -1,13 +1,11 @@
 /** Which servers take a request's launch parameters. */
 
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
-import type { LaunchParameter } from "#api/agones/gameserver/launch.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { type FieldError, key } from "#api/meta/field.ts";
 import { defaultParameters, parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
 import { PARAMETERS_ANNOTATION } from "../match/keys.ts";
-import { isAssumedPrivate } from "./assumed-private.ts";
 import { certainNameTest } from "./named-match.ts";
 import type { Clause } from "./selectors.ts";
 
@@ -44,37 +42,43 @@ export function templateMatcher(given: Parameters): (server: GameServer) => bool
     launch !== undefined && results.getOrInsertComputed(launch, () => parameterErrors(launch, given).length === 0);
 }
 
+/** A Ready server's template must accept the request's values, and a running match must already have them. */
+export function givenValuesClause(spec: GameServerAllocationSpec, selector: GameServerSelector): Clause[] {
+  if (!hasParameters(spec)) return [];
+  const { parameters: given } = spec;
+  const isJoin = selector.gameServerState === "Allocated";
+  const matches = isJoin ? (server: GameServer) => hasValues(server, given) : templateMatcher(given);
+  return [{ clause: "takes the parameters", matches }];
+}
+
 /**
- * The conditions that launch parameters add to a selector. A Ready server's template must accept the request's values. A running match
- * must already have them, and a selector that leaves out a private parameter asks for its default, unless it names the match.
+ * Lists the private parameters whose values a selector would need to join a server's match. A request that leaves one out asks for its
+ * default, unless the selector names the match. A parameter is private unless it says otherwise.
  */
-export function parameterClauses(
+export function missingPrivateValues(
   spec: GameServerAllocationSpec,
   selector: GameServerSelector,
-  mayHaveRoomCode: boolean,
-): Clause[] {
-  const given = spec.parameters ?? {};
-  const isJoin = selector.gameServerState === "Allocated";
-  const ofGiven: Clause[] = hasParameters(spec)
-    ? [
-        {
-          clause: "takes the parameters",
-          matches: isJoin ? (server) => hasValues(server, given) : templateMatcher(given),
-        },
-      ]
-    : [];
-  if (!isJoin) return ofGiven;
+): (server: GameServer) => string[] {
   const isNamed = certainNameTest(selector, spec);
+  return (server) => {
+    const omitted = server.spec.launch?.parameters?.filter(
+      (each) => each.private !== false && !Object.hasOwn(spec.parameters ?? {}, each.name),
+    );
+    if (!omitted?.length || isNamed(server)) return [];
+    const running = parametersOf(server);
+    return omitted.flatMap(({ name, default: fallback = "" }) => (running[name] === fallback ? [] : name));
+  };
+}
+
+/** Its description has the parameters' names, and never a value. */
+export function privateValuesClause(spec: GameServerAllocationSpec, selector: GameServerSelector): Clause[] {
+  if (selector.gameServerState !== "Allocated") return [];
+  const missing = missingPrivateValues(spec, selector);
   return [
-    ...ofGiven,
     {
-      clause: "has the defaults of omitted private parameters",
-      matches: (server) => hasDefaults(server, given, (parameter) => parameter.private === true) || isNamed(server),
-    },
-    {
-      clause: "has the defaults of omitted parameters that lack private: false in launch.parameters",
-      matches: (server) =>
-        hasDefaults(server, given, (each) => isAssumedPrivate(each, mayHaveRoomCode)) || isNamed(server),
+      clause: "needs no value for a private parameter",
+      matches: (server) => missing(server).length === 0,
+      detail: (removed) => [...new Set(removed.flatMap(missing))].sort().join(", "),
     },
   ];
 }
@@ -86,14 +90,6 @@ export const wasStartedWith = (server: GameServer, given: Parameters = {}): bool
 function hasValues(server: GameServer, wanted: Parameters): boolean {
   const running = parametersOf(server);
   return Object.entries(wanted).every(([name, value]) => running[name] === value);
-}
-
-/** Whether the match has the default of each parameter that `given` leaves out and `applies` selects. */
-function hasDefaults(server: GameServer, given: Parameters, applies: (parameter: LaunchParameter) => boolean): boolean {
-  const omitted = server.spec.launch?.parameters?.filter((each) => !Object.hasOwn(given, each.name) && applies(each));
-  if (!omitted?.length) return true;
-  const running = parametersOf(server);
-  return omitted.every((parameter) => running[parameter.name] === (parameter.default ?? ""));
 }
 
 /** A dry run joins no match, so it is not told one's values. */

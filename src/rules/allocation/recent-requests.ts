@@ -14,14 +14,21 @@ export type RequestKind = Omit<RecentRequests, "counts" | "lastTime">;
 export function groupKey(kind: RequestKind): string {
   const { outcome, namespace = null, fleet = null, selectors = null, rejected = null, reason = null } = kind;
   const flags = [kind.multiCluster, kind.passedOn, kind.retried].map((flag) => (flag ? 1 : 0));
-  return stringifyJson([outcome, namespace, fleet, flags, rejected, reason, selectors]);
+  return stringifyJson([outcome, namespace, fleet, flags, rejected, reason, selectors, kind.privateParameter ?? null]);
 }
 
 /** The result of a call. A player was left without a match unless it is `Served`, `NoRoom` or `PassedOn`. Each `Retried` cancels an `Overloaded`. */
 export type CallResult = Exclude<RequestKind["outcome"], "Forwarded"> | "PassedOn" | "Rejected" | "Retried";
 
-/** Undefined for callers that the cluster does not know, because anyone can send those requests. */
-export function resultOf({ outcome, passedOn, rejected, retried }: RequestKind): CallResult | undefined {
+/** Undefined for callers that the cluster does not know, because anyone can send those requests, and for notes about other calls. */
+export function resultOf({
+  outcome,
+  passedOn,
+  rejected,
+  retried,
+  privateParameter,
+}: RequestKind): CallResult | undefined {
+  if (privateParameter) return undefined;
   if (retried) return "Retried";
   if (rejected) return rejected === "KnownCaller" ? "Rejected" : undefined;
   if (outcome === "Forwarded") return "Served";

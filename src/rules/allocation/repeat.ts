@@ -7,11 +7,10 @@ import { statusError } from "#api/meta/status.ts";
 import type { Query, RunningMatch } from "../match/decide-match.ts";
 import { markOf } from "../match/marks.ts";
 import { matchIdIn } from "../match/names.ts";
-import { chainsOf } from "./key-chain.ts";
 import { wasStartedWith } from "./parameters.ts";
 import { fleetsNamedBy } from "./selectors.ts";
 
-export type FindRunning = (query: Query) => readonly RunningMatch[];
+type FindRunning = (query: Query) => readonly RunningMatch[];
 
 /** The current server of the request's match ID, among those that the request could have started. */
 export function repeatedServer(
@@ -30,17 +29,7 @@ export function repeatedServer(
 export function requireSameParameters(server: GameServer, { metadata, parameters }: GameServerAllocationSpec): void {
   if (wasStartedWith(server, parameters)) return;
   const match = quoted(matchIdIn(metadata) ?? "");
-  throw statusError("Conflict", `spec.parameters: the match ${match} is running with other values`);
-}
-
-/** The server that a dry run shows for its match ID. A request with a key of its own does not follow the ID. */
-export function previewRepeat(request: GameServerAllocation, find: FindRunning): GameServer | undefined {
-  const { spec = {} } = request;
-  const lost = [...new Set(spec.excludeServers)].sort().join();
-  const keys = chainsOf(request).flatMap((chain) => [chain.first, chain.avoiding(lost)]);
-  const server = keys.includes(spec.idempotencyKey ?? "") ? repeatedServer(request, find) : undefined;
-  if (server) requireSameParameters(server, spec);
-  return server;
+  throw statusError("Conflict", `the match ${match} is running with other launch parameters`);
 }
 
 /** Whether the request could have started this match. IDs are separate for each fleet. */

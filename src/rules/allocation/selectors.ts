@@ -98,6 +98,8 @@ function within(value: bigint, min: bigint | undefined, max: bigint | undefined)
 export interface Clause {
   readonly clause: string;
   readonly matches: (server: GameServer) => boolean;
+  /** Says more about the servers that fail it. */
+  readonly detail?: (removed: readonly GameServer[]) => string;
 }
 
 /** True if the server belongs to a run of `stadion check` that the selector does not name. */

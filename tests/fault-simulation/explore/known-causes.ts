@@ -284,7 +284,10 @@ export function wasSplitByFailedRegion(evidence: Evidence): boolean {
   const { facts } = evidence;
   return reportsWithEmptyServer(evidence).some((report) => {
     const lost = facts.regionOf(report.replaces?.at(-1));
-    return facts.regionOf(report.server) !== lost && facts.isImpaired(["network"], { region: lost }, report.since, report.since);
+    return (
+      facts.regionOf(report.server) !== lost &&
+      facts.isImpaired(["network"], { region: lost }, report.since, report.since)
+    );
   });
 }
 

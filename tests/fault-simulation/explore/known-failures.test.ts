@@ -243,7 +243,12 @@ const EXAMPLES: Record<string, Example> = {
   "two reports of a crash get servers in separate clusters if the lost server's cluster gains a server between them": {
     history: ({ readyAt = 20.1, hasSpare = false }) => [
       [playing("eu-a"), became("eu-a", "Unhealthy", 17), hasSpare && became("eu-c", "Ready", 5)],
-      [became("eu-b", "Ready", readyAt), report("us-1", "eu-b", 20.3), report("eu-1", "us-b", 20.4), joined("eu-b", 21)],
+      [
+        became("eu-b", "Ready", readyAt),
+        report("us-1", "eu-b", 20.3),
+        report("eu-1", "us-b", 20.4),
+        joined("eu-b", 21),
+      ],
       called("repeat", 40, 40.1, { server: "us-b" }),
     ],
     misses: [{ readyAt: 5 }, { hasSpare: true }],

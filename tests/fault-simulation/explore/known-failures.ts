@@ -232,7 +232,8 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["no server leaks"],
     features: ["failover", "double-reports"],
     isById: true,
-    shows: (evidence) => (wasSplitByNewServer(evidence) || wasSplitByFailedRegion(evidence)) && wasConfirmedById(evidence),
+    shows: (evidence) =>
+      (wasSplitByNewServer(evidence) || wasSplitByFailedRegion(evidence)) && wasConfirmedById(evidence),
   },
   {
     name: "a rejoin confirms the empty match that a repeat started after the end",

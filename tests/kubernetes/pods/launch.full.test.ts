@@ -170,7 +170,7 @@ test.skipIf(!existsSync(OPENTTD))(
     await host({ YEAR: "1970", SEED: "7" });
     const refused = await search();
     expect(refused?.state).toBe("UnAllocated");
-    expect(JSON.stringify(refused?.explanation)).toContain("private: false");
+    expect(JSON.stringify(refused?.explanation)).toContain("private parameter (SEED, YEAR)");
     await host({ YEAR: "1980" });
     expect(await startYear((await search()) as Match)).toBe(1980);
   },

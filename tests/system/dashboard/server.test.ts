@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { matchCallPath } from "#api/allocation/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -8,7 +9,7 @@ import { statusError } from "#api/meta/status.ts";
 import type { DryRun } from "#dashboard/allocation-protocol.ts";
 import { MAX_DIFF_LINES } from "#dashboard/protocol.ts";
 import { pendingRequest } from "#rules/fleet/rollout.ts";
-import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { autoscalerManifest } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
@@ -333,18 +334,13 @@ test("marks leaving nodes, and the servers that are draining or being replaced",
   expect(await dryRun("[{}]")).toMatchObject({ lastResort: "node is leaving", selectors: [{ examples: ["idle"] }] });
 });
 
-test("a dry run with a running match's ID names its server", async () => {
+test("a dry run with a match ID says what it cannot know, and sends no allocation to a cluster without the match service", async () => {
   const { client, call, expectFrame, writes } = await setUp();
-  const busy = await client.create(GAMESERVERS, storedServer({ name: "busy" }, { state: "Allocated" }));
-  await client.update(GAMESERVERS, withMatchId(busy, "m", false));
   await client.create(GAMESERVERS, storedServer({ name: "idle" }));
-  await expectFrame("view=servers", { view: { servers: { total: 2 } } });
-  const dryRun = async (spec: string): Promise<DryRun> =>
-    JSON.parse((await call("/api/dry-run", { namespace: "default", manifest: `spec: {${spec}}` })).text);
-  expect(await dryRun("matchId: m")).toMatchObject({ runningOn: "busy", selectors: [] });
-  for (const spec of ["matchId: other", "matchId: m, excludeServers: [busy]"])
-    expect(await dryRun(spec)).toMatchObject({ selectors: [{ examples: ["idle"] }] });
-  expect(writes()).toEqual([]);
+  await expectFrame("view=servers", { view: { servers: { total: 1 } } });
+  const { text } = await call("/api/dry-run", { namespace: "default", manifest: "spec: {matchId: m}" });
+  expect(JSON.parse(text)).toMatchObject({ unknown: expect.any(String), selectors: [{ examples: ["idle"] }] });
+  expect(writes().map(([{ path }]) => path)).toEqual([matchCallPath("default", "getMatch")]);
 });
 
 test("a search for key=value needs the label's whole value, and a server's row counts its rooms", async () => {

@@ -444,6 +444,9 @@ spec:
                       message:
                         type: string
                         description: The error of the last one.
+                      privateParameter:
+                        type: string
+                        description: They passed a running match because they lacked this parameter's value. Other groups count their calls.
                       lastTime:
                         type: string
                         format: date-time
@@ -588,6 +591,9 @@ spec:
                       message:
                         type: string
                         description: The error of the last one.
+                      privateParameter:
+                        type: string
+                        description: They passed a running match because they lacked this parameter's value. Other groups count their calls.
                       lastTime:
                         type: string
                         format: date-time
@@ -599,7 +605,7 @@ spec:
                           format: int32
                           minimum: 0
                         description: How many ended in each 30 seconds, by the start in seconds since the epoch.
-                  description: The retries and unknown callers of that time, which are not calls.
+                  description: The retries, unknown callers and passed private matches of that time, which are not calls.
                 expiring:
                   type: array
                   items:

@@ -259,7 +259,7 @@ spec:
                             description: An RE2 expression that the whole value must match. Without it, a value must be one word.
                           private:
                             type: boolean
-                            description: Which running matches a search can join if it leaves the parameter out. With true, as for a password, only those that have the default. With false, as for a map, any. Without this field, most searches treat it as private.
+                            description: Which running matches a search can join if it leaves the parameter out. With true or without this field, as for a password, only those that have the default. With false, as for a map, any.
                       maxItems: 32
                       description: "The settings that an allocation may give the game. Needs when: Allocated."
                     maxLoadSeconds:

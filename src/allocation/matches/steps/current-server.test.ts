@@ -37,9 +37,9 @@ test("a dry run gets the current server of a running match, and changes nothing"
   const preview = async (spec: object) => {
     await world.settle();
     const before = requests.length;
-    const { gameServerName, replayed } = await allocate(spec, { dryRun: true });
-    expect(requests.slice(before)).toEqual([]);
-    return replayed ? gameServerName : "an idle server";
+    const { gameServerName, replayed, ended } = await allocate(spec, { dryRun: true });
+    expect(requests.slice(before).filter((verb) => verb !== "get" && verb !== "list")).toEqual([]);
+    return ended ? "an ended match" : replayed ? gameServerName : "an idle server";
   };
   const { gameServerName: first } = await allocate(match);
   const replacing = { ...match, excludeServers: [first] };
@@ -50,8 +50,57 @@ test("a dry run gets the current server of a running match, and changes nothing"
   const fromClient = { ...replacing, idempotencyKey: matchKeyOf("default", "arena", `m\n${first}\n0`) };
   for (const repeat of [match, replacing, fromClient]) expect(await preview(repeat)).toBe(second);
   await call("endMatch", match);
-  expect(await preview(match)).toBe("an idle server");
+  expect(await preview(match)).toBe("an ended match");
 });
+
+const seated = (...addValues: string[]) => ({ lists: { players: { addValues, holdSeconds: 30 } } });
+const OWN_KEY = { idempotencyKey: "k" };
+
+test.for<[string, object, "runs" | "has ended" | "has lost its key", object, object | string]>([
+  ["the same ID", match, "runs", match, { gameServerName: "a", replayed: true }],
+  ["the same ID", match, "has ended", match, { gameServerName: "a", ended: true }],
+  ["the same ID", match, "has lost its key", match, { gameServerName: "a", replayed: true }],
+  ["other labels", match, "runs", { ...match, metadata: { labels: { mode: "duel" } } }, 'KEY_REUSED: the match ID "m"'],
+  ["other seats", match, "has lost its key", { ...match, ...seated("ben") }, { gameServerName: "a", replayed: true }],
+  ["a key of its own", match, "runs", { ...match, ...OWN_KEY }, { gameServerName: "b" }],
+  [
+    "the same ID and key",
+    { ...match, ...OWN_KEY },
+    "runs",
+    { ...match, ...OWN_KEY },
+    { gameServerName: "a", replayed: true },
+  ],
+  [
+    "the same key",
+    { ...OWN_KEY, ...seated("ana"), claimTimeoutSeconds: 60 },
+    "runs",
+    { ...OWN_KEY, ...seated("ana"), claimTimeoutSeconds: 60 },
+    { replayed: true },
+  ],
+  ["the same key", OWN_KEY, "has ended", OWN_KEY, { gameServerName: "a", ended: true }],
+  ["the key and other seats", OWN_KEY, "runs", { ...OWN_KEY, ...seated("ben") }, "KEY_REUSED: spec.idempotencyKey"],
+  ["the key, excluding its server", OWN_KEY, "runs", { ...OWN_KEY, excludeServers: ["a"] }, "KEY_REUSED"],
+  ["a replacement", match, "runs", { ...match, excludeServers: ["a"] }, { gameServerName: "b" }],
+])(
+  "a dry run with %s writes nothing, and gets what the real request gets (%#)",
+  async ([, first, state, next, expected]) => {
+    const { allocate, client, clock, edit } = await openMatches(lobbyServer("a"), lobbyServer("b"));
+    await allocate(first);
+    if (state === "has ended") await edit("a", { state: "Shutdown" });
+    if (state === "has lost its key")
+      for (const { metadata } of (await client.list(ALLOCATIONKEYS)).items)
+        await client.delete(ALLOCATIONKEYS, "default", metadata.name ?? "");
+    await clock.advance(10_000);
+    const stored = async () => [(await client.list(GAMESERVERS)).items, (await client.list(ALLOCATIONKEYS)).items];
+    for (const dryRun of [true, false]) {
+      const before = await stored();
+      const outcome = allocate(next, { dryRun });
+      if (typeof expected === "string") await expect(outcome).rejects.toThrow(expected);
+      else expect(await outcome).toMatchObject(expected);
+      if (dryRun) expect(await stored()).toEqual(before);
+    }
+  },
+);
 
 test("a normal match takes one request for its server", async () => {
   const { allocate, requests } = await openMatches("a");
@@ -193,14 +242,15 @@ test("a backfill skips a server that its match has left, but a player who had jo
   expect(backfill.explanation?.[0]?.clauses).toContainEqual({ clause: "has not been replaced", removed: 1 });
 });
 
-test("a replaced server is reached by a label that only it has, but not by a game mode or its match's ID", async () => {
+test("a replaced server is reached by its name, but not by a label that only it has, a game mode or its match's ID", async () => {
   const { allocate, world } = await openMatches("a", "b", "c");
-  await allocate({ ...match, metadata: { labels: { code: "AB12", mode: "duel" } } });
+  await allocate({ ...match, metadata: { labels: { code: "AB12", mode: "duel", host: "a" } } });
   await allocate({ ...match, excludeServers: ["a"], metadata: { labels: { mode: "duel" } } });
   await world.settle();
   const by = (matchLabels: Record<string, string>) =>
     allocate({ selectors: [{ gameServerState: "Allocated", matchLabels }], excludeServers: ["b"] });
-  expect(await by({ code: "AB12" })).toMatchObject({ gameServerName: "a" });
+  expect(await by({ host: "a" })).toMatchObject({ gameServerName: "a" });
+  await expect(by({ code: "AB12" })).rejects.toThrow("NO_SERVER");
   await expect(by({ mode: "duel" })).rejects.toThrow("NO_SERVER");
   await expect(by({ match: "m" })).rejects.toThrow("NO_SERVER");
   const matchExpressions = [{ key: WORLD_LABEL, operator: "DoesNotExist" as const }];
@@ -232,8 +282,8 @@ test.for([
   ["in an expression", codes],
   ["that a world's request sets", { matchLabels: code }, { exclusiveKey: "AB12", metadata: { labels: code } }],
   ["beside empty YAML keys", { matchLabels: code, matchExpressions: null, lists: null }],
-] as const)("a replaced server is reached by a room code %s", async ([, selector, request]) => {
-  expect(await (await replaceRoom())(selector, request)).toBe("a");
+] as const)("a room code %s skips a replaced server", async ([, selector, request]) => {
+  expect(await (await replaceRoom())(selector, request)).toBe("c");
 });
 
 test.for([

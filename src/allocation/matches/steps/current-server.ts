@@ -42,7 +42,7 @@ export const currentServer =
       metadata: { namespace = "" },
     } = request;
     // A confirmation that is forwarded without a mark looks like a caller's own, and is treated alike.
-    if (call.dryRun || hasForwardedLabel(spec)) return next(request, call);
+    if (hasForwardedLabel(spec)) return next(request, call);
     const chains = chainsOf(request);
     const matchId = chains.length > 0 ? matchIdIn(spec.metadata) : searchOf(spec)[0]?.matchLabels?.[MATCH_LABEL];
     if (!matchId) return next(request, call);

@@ -483,7 +483,6 @@ describe("other requests", () => {
   test.each([
     ["a key of its own", { idempotencyKey: "0".repeat(32) }, {}],
     ["a world", { idempotencyKey: FIRST, exclusiveKey: "castle" }, {}],
-    ["a dry run", {}, { dryRun: true }],
     [
       "a request that another cluster forwarded",
       {
@@ -498,6 +497,14 @@ describe("other requests", () => {
       marks: [],
     });
   });
+
+  test.each([{}, { excludeServers: ["b"] }])(
+    "a dry run of %j gets the real request's key, and marks nothing",
+    async (spec) => {
+      const { sent } = await allocate(split, spec, {});
+      expect(await allocate(split, spec, { dryRun: true })).toMatchObject({ sent, marks: [] });
+    },
+  );
 
   test("a caller neither gets nor replaces a server outside its namespaces", async () => {
     const us = { ...has(on("a")), namespace: "games" };

@@ -102,7 +102,7 @@ export class MatchServers {
     await Promise.all(places.map((place) => this.#send(place, "markMatch", fields, MARK_MS)));
   }
 
-  /** Calls one place, within `limitMs` and a share of the caller's time. Resolves with undefined on any failure. */
+  /** Calls one place, within `limitMs` and a share of the caller's time. Resolves with undefined on any failure. A dry run marks nothing. */
   #send<M extends "resolveMatch" | "markMatch">(
     place: Place,
     method: M,
@@ -110,6 +110,7 @@ export class MatchServers {
     limitMs: number,
   ): Promise<Output<M> | undefined> {
     const call = this.#call;
+    if (method === "markMatch" && call.dryRun) return Promise.resolve(undefined);
     // A call that has been retrying there must not overlook its match because its time runs short.
     const share = method === "resolveMatch" && place.lookups === "cache" && call.caller.hint?.retryMs ? 1 : 1 / 4;
     const deadline = call.deadline.atMost(Math.min(limitMs, share * call.deadline.remainingMs));

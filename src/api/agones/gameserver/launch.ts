@@ -30,7 +30,7 @@ const LaunchParameter = Type.Object({
   private: Type.Optional(
     Type.Boolean({
       description:
-        "Which running matches a search can join if it leaves the parameter out. With true, as for a password, only those that have the default. With false, as for a map, any. Without this field, most searches treat it as private.",
+        "Which running matches a search can join if it leaves the parameter out. With true or without this field, as for a password, only those that have the default. With false, as for a map, any.",
     }),
   ),
 });

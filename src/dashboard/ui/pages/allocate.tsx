@@ -166,7 +166,7 @@ function Outcome({
 
 function Explanation({
   namespace,
-  dryRun: { selectors, multiCluster, lastResort, runningOn, used, refusal },
+  dryRun: { selectors, multiCluster, lastResort, runningOn, used, refusal, unknown },
 }: {
   namespace: string;
   dryRun: DryRun;
@@ -192,6 +192,11 @@ function Explanation({
       )}
       {!runningOn && used === undefined && (
         <Notice tone="warning">No server matches this request{refusal && `: ${refusal}`}.</Notice>
+      )}
+      {unknown && (
+        <Notice tone="warning">
+          The dry run cannot tell whether the match ID or key has been used, and assumes that it has not: {unknown}
+        </Notice>
       )}
       {lastResort && <Notice tone="warning">The request would get a last resort: {lastResort}.</Notice>}
       {multiCluster && <Notice tone="info">The dry run covers only this cluster.</Notice>}
