@@ -1,6 +1,7 @@
 /** Makes a match ID's key last as long as its match, by restoring an expired record from the running server. */
-import { statusError } from "#api/meta/status.ts";
+
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { statusError } from "#api/meta/status.ts";
 import { withoutParameters } from "#rules/allocation/parameters.ts";
 import { repeatedServer, requireSameParameters } from "#rules/allocation/repeat.ts";
 import { allocationResponse } from "#rules/allocation/response.ts";
