@@ -62,7 +62,7 @@ export class ApplyBatch {
 
   /** Call it for each manifest in order. Throws `ManifestError` if the server rejects the manifest. */
   async apply(manifest: KubeObject): Promise<Applied> {
-    const applying = this.#options.dryRun ? this.#preview(manifest) : this.#send(manifest);
+    const applying = this.#options.dryRun ? this.preview(manifest) : this.#send(manifest);
     const applied = await applying.catch(async (error: unknown) => {
       throw await explainRejection(error, manifest, this.#resources);
     });
@@ -89,7 +89,8 @@ export class ApplyBatch {
     return metadata.namespace || this.#namespace;
   }
 
-  async #preview(manifest: KubeObject): Promise<Applied> {
+  /** What the server would store, after the manifests that were previewed before. Needs the option `dryRun`. */
+  async preview(manifest: KubeObject): Promise<Applied> {
     if (isKind(manifest, GAMESERVERALLOCATIONS)) await this.#checkAllocationPreview(manifest);
     const applied = await this.#send(manifest).catch((error: unknown) => this.#previewDependent(manifest, error));
     const { name } = manifest.metadata;

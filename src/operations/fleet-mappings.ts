@@ -14,15 +14,14 @@ import {
   mappingOf,
   sourceFolder,
 } from "#api/stadion/image-map.ts";
-import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { statOf } from "./builds.ts";
-import type { Cluster } from "./cluster-reader.ts";
 import type { ApplyContext } from "./declared-folder.ts";
 import { StadionError } from "./errors.ts";
-import { changeImages, fleetMapping, gameOf, loadImages } from "./images.ts";
+import { fleetMapping, gameOf } from "./images.ts";
+import type { Cluster } from "./planned-cluster.ts";
 import { isSameFolder } from "./snapshots/paths.ts";
-import { type ImageUse, serverUses } from "./used-images.ts";
+import type { ScannedBuild } from "./snapshots/store.ts";
 
 /** A command has this long to apply the fleet whose entry it has stored. */
 const GRACE_MS = 60_000;
@@ -61,10 +60,15 @@ interface Assignment {
   readonly image: string;
   readonly fleet: string;
   readonly mapping: ImageCommand;
-  /** Stores the mapping's snapshot. */
-  readonly keep?: () => Promise<void>;
-  /** Whether another fleet is about to get the same mapping, so that it does not stay apart. */
-  readonly isJoining?: (fleet: string) => Promise<boolean>;
+  /** The files of the mapping's snapshot, if that must be stored. */
+  readonly build?: ScannedBuild;
+  /** The other fleets that are about to get the same mapping, so that they do not stay apart. */
+  readonly joining?: () => readonly string[];
+}
+
+/** What must be stored right before a fleet is applied. */
+export interface MapChange extends Pick<Assignment, "image" | "fleet" | "build"> {
+  readonly images: ImageMap;
 }
 
 export interface Assigned {
@@ -106,50 +110,56 @@ function decide(cluster: Cluster, { image, fleet, mapping }: Assignment): Assign
   };
 }
 
-/** Gives a fleet a mapping for its image, right before it is applied. Rejects with `StadionError` if it would run another's files. */
-export async function assignMapping(assignment: Assignment, context: ApplyContext): Promise<Assigned> {
-  const [{ image, fleet, mapping }, { client, reader }] = [assignment, context];
-  // Reading a large build takes long enough for another command to change the map.
-  const preview = decide(await reader.read(await loadImages(client)), assignment);
-  const apart = new Map(preview.apart);
-  for (const other of preview.apart.keys()) if (await assignment.isJoining?.(other)) apart.delete(other);
+/** Gives a fleet a mapping for its image. Rejects with `StadionError` if it would run another's files. */
+export async function assignMapping(
+  cluster: Cluster,
+  assignment: Assignment,
+  context: ApplyContext,
+): Promise<Assigned & { readonly change: MapChange }> {
+  const { image, fleet, mapping, build } = assignment;
+  const assigned = decide(cluster, assignment);
+  const apart = new Map(assigned.apart);
+  for (const other of (apart.size > 0 && assignment.joining?.()) || []) apart.delete(other);
   const [other] = apart;
-  if (other && !context.isNamed && preview.shared !== mapping)
+  // A fleet whose name the API server generates can have no mapping of its own.
+  if (other && context.own.metadata.name === undefined && assigned.shared !== mapping)
     throw new StadionError(
       "Refused",
       `fleet ${other[0]} has image ${image} from ${sourceFolder(other[1])}. Give this fleet a name, or its image a new tag`,
     );
-  if (context.dryRun) return { ...preview, apart };
-  await assignment.keep?.();
-  const assignIn = async (cluster: Cluster): Promise<ImageMap> => {
-    const map = await withoutSpareEntries(client, cluster);
-    const { shared, declaring } = decide({ ...cluster, images: map }, assignment);
-    const fleets: Record<string, FleetMapping> = { ...map[image]?.fleets };
-    for (const [key, theirs] of declaring) {
-      if (deepEqual(theirs, shared)) delete fleets[key];
-      else fleets[key] = { mapping: theirs, appliedAt: fleets[key]?.appliedAt ?? 0 };
-    }
-    // The fleet may not exist yet, so only its entry tells the next command about it.
-    fleets[fleet] = { mapping, appliedAt: systemClock.now() };
-    return { ...map, [image]: { ...shared, fleets } };
-  };
-  await changeImages(client, async (stored) => {
-    let next = await assignIn(await reader.read(stored));
-    // Another program may have just made a fleet depend on a mapping that would change.
-    const [before, after] = [withDifferingEntries(stored), withDifferingEntries(next)];
-    if (Object.keys(before).some((each) => !deepEqual(before[each], after[each])))
-      next = await assignIn(await reader.readAnew(stored));
-    reader.willStore(next);
-    return next;
-  });
-  return { ...preview, apart };
+  const map = await withoutSpareEntries(cluster, context);
+  const { shared, declaring } = decide({ ...cluster, images: map }, assignment);
+  const fleets: Record<string, FleetMapping> = { ...map[image]?.fleets };
+  for (const [key, theirs] of declaring) {
+    if (deepEqual(theirs, shared)) delete fleets[key];
+    else fleets[key] = { mapping: theirs, appliedAt: fleets[key]?.appliedAt ?? 0 };
+  }
+  // The fleet may not exist yet, so only its entry tells the next command about it.
+  fleets[fleet] = { mapping, appliedAt: systemClock.now() };
+  return { ...assigned, apart, change: { image, fleet, build, images: { ...map, [image]: { ...shared, fleets } } } };
 }
 
-/** Lets a fleet that no longer declares a folder follow the image's mapping. */
-export const unassignMapping = (client: Client, image: string, fleet: string): Promise<void> =>
-  changeImages(client, (map) =>
-    map[image] ? { ...map, [image]: withEntries(map[image], (key) => key !== fleet) } : map,
-  );
+/** Starts the grace period of the fleet's entry, because storing its snapshot may have taken long. */
+export function withAppliedNow({ images, image, fleet }: MapChange): ImageMap {
+  const shared = images[image];
+  const entry = shared?.fleets?.[fleet];
+  if (!shared || !entry) return images;
+  const fleets = { ...shared.fleets, [fleet]: { ...entry, appliedAt: systemClock.now() } };
+  return { ...images, [image]: { ...shared, fleets } };
+}
+
+/** Whether a fleet that has a mapping could get another. */
+export function changesOthers(stored: ImageMap, next: ImageMap): boolean {
+  const [before, after] = [withDifferingEntries(stored), withDifferingEntries(next)];
+  return Object.keys(before).some((image) => !deepEqual(before[image], after[image]));
+}
+
+/** Lets a fleet that no longer declares a folder follow the image's mapping. Undefined if it does already. */
+export function unassignMapping(images: ImageMap, image: string, fleet: string): MapChange | undefined {
+  const shared = images[image];
+  if (!shared?.fleets?.[fleet]) return undefined;
+  return { image, fleet, images: { ...images, [image]: withEntries(shared, (key) => key !== fleet) } };
+}
 
 function withEntries(shared: ImageCommand, keeps: (fleet: string, entry: FleetMapping) => boolean): ImageCommand {
   const kept = Object.entries(shared.fleets ?? {}).filter(([fleet, entry]) => keeps(fleet, entry));
@@ -157,9 +167,8 @@ function withEntries(shared: ImageCommand, keeps: (fleet: string, entry: FleetMa
 }
 
 /** Drops the entries that nothing uses, and those that a fleet does not need, because the map has limited room. */
-async function withoutSpareEntries(client: Client, cluster: Cluster): Promise<ImageMap> {
+async function withoutSpareEntries(cluster: Cluster, { serverUses }: ApplyContext): Promise<ImageMap> {
   const [map, next] = [cluster.images, { ...cluster.images }];
-  let servers: readonly ImageUse[] | undefined;
   // However often a fleet is promoted, `earlierImage` must still know the files in its own folder.
   const promoted = new Set(
     cluster.fleets
@@ -177,7 +186,7 @@ async function withoutSpareEntries(client: Client, cluster: Cluster): Promise<Im
       if (declaring.has(fleet)) {
         if (deepEqual(mapping, mappingOf(shared))) spare.add(fleet);
       } else if (systemClock.now() - appliedAt > GRACE_MS && !isRemembered(fleet, mapping)) {
-        servers ??= await serverUses(client);
+        const servers = await serverUses();
         if (!servers.some((use) => use.image === image && use.fleet === fleet)) spare.add(fleet);
       }
     }

@@ -45,14 +45,16 @@ export async function loadImages(client: Reader): Promise<ImageMap> {
   return readImageMap(await storedMap(client));
 }
 
-/** Updates the image map, retrying on conflict. */
+/** Updates the image map, retrying on conflict. If `change` returns undefined, nothing is written. */
 export async function changeImages(
   client: Client,
-  change: (map: ImageMap) => ImageMap | Promise<ImageMap>,
+  change: (map: ImageMap) => ImageMap | undefined | Promise<ImageMap>,
 ): Promise<void> {
   for (;;) {
     const stored = await storedMap(client);
-    const data = imageMapData(await change(readImageMap(stored)));
+    const next = await change(readImageMap(stored));
+    if (!next) return;
+    const data = imageMapData(next);
     try {
       if (stored) await client.update(CONFIG_MAPS, { ...stored, data } as typeof stored);
       else {

@@ -23,7 +23,7 @@ import { DeletionWait } from "#operations/deletion-wait.ts";
 import { StadionError } from "#operations/errors.ts";
 import { StartsFailError, waitForFleet } from "#operations/fleet-progress.ts";
 import { shellWord } from "#operations/hints.ts";
-import { changeImages, imagesOf } from "#operations/images.ts";
+import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
 import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
@@ -173,7 +173,7 @@ async function run(
       deletions,
     });
     const { outcome, replacesServers } = applied;
-    const notes = [...rebuildNotes(previous, mapping), ...(await folderNotes(client, applied))];
+    const notes = [...rebuildNotes(previous, mapping), ...folderNotes(await loadImages(client), applied)];
     await forgetRunImages(client, fleet);
     const rollout = replacesServers && !before?.spec.paused ? ", its servers are replaced" : "";
     terminal.err(`Fleet ${fleet} ${outcome}${rollout}; image ${image} runs ${gameCommand.join(" ")}`);

@@ -7,8 +7,8 @@ import {
   type Snapshot,
   sourceFolder,
 } from "#api/stadion/image-map.ts";
-import type { Cluster } from "../cluster-reader.ts";
 import { usersOf } from "../fleet-mappings.ts";
+import type { Cluster } from "../planned-cluster.ts";
 import { isSameFolder } from "./paths.ts";
 
 /** A fleet as `NAMESPACE/NAME`, its image, and the folder that its manifest declares. */
