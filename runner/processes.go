@@ -149,7 +149,10 @@ func descendants() []*process {
 	return all
 }
 
-func (p *process) file(name string) string { return fmt.Sprintf("/proc/%d/%s", p.pid, name) }
+// Tests put recorded processes in another folder.
+var procFolder = "/proc"
+
+func (p *process) file(name string) string { return fmt.Sprintf("%s/%d/%s", procFolder, p.pid, name) }
 
 // read is empty if the process has exited.
 func (p *process) read(name string) string {
