@@ -36,6 +36,7 @@ func (game *game) follow(ctx context.Context) {
 			if seen = describeGames(mainAmong(holdersAmong(all, entries), all), all); len(seen.games) == 0 {
 				continue
 			}
+			game.noteScript(seen.games, all)
 			debug.FreeOSMemory()
 		}
 		now := seen

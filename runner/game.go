@@ -99,6 +99,15 @@ type game struct {
 	failedWith atomic.Int32
 	// The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete.
 	isInterrupted atomic.Bool
+	// The match was over when the stop began, so the stop has interrupted nothing. Known once `asking` is done.
+	hadMatchEnded atomic.Bool
+	asking        sync.WaitGroup
+	// The game's own exit code, if it was seen.
+	gameCode atomic.Pointer[int]
+	// The game was seen below a script, whose exit code may not be the game's.
+	hasScript atomic.Bool
+	// A script was ended, because it would have taken the stop for a crash.
+	isRecoverySkipped atomic.Bool
 }
 
 func start(command []string, launch launch, console *console) (*game, error) {

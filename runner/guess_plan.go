@@ -32,6 +32,21 @@ func (seen *seenGame) hasCommandOf(p *process) bool {
 	return slices.ContainsFunc(seen.games, func(game *process) bool { return game.command() == p.command() })
 }
 
+// programs returns the games, and those of their launchers that still run.
+func (seen *seenGame) programs(all []*process) []*process {
+	return slices.Concat(seen.games, among(all, seen.launchers))
+}
+
+// canSpare allows for a loop that sleeps, which might never get to the trap.
+func (p *process) canSpare(child *process, programs []*process) bool {
+	return p.runsExitTrapEarly(child) && (!p.uses("while") || !p.uses("sleep") || p.loopsAfterGame(programs) == loopsDoNothing)
+}
+
+// recoveries returns the scripts that would take the game's exit for a crash, although its code is only that of the stop signal.
+func recoveries(scripts, programs []*process, signal syscall.Signal, exitCode int) []*process {
+	return filter(scripts, func(p *process) bool { return exitCode == codeOf(signal) && p.recoversFrom(exitCode, programs) })
+}
+
 // evidence says how the games of a round were found.
 type evidence int
 
@@ -73,11 +88,12 @@ func planRound(all, listeners []*process, first int, signal syscall.Signal, isFi
 // lateScripts returns the scripts to leave alone if the game has exited before the stop, so that an upload is not taken for it.
 func (round plan) lateScripts(seen *seenGame) []*process {
 	launchers := filter(among(round.all, seen.launchers), func(p *process) bool { return !p.isRelay() })
+	programs := seen.programs(round.all)
 	needsNoSignal := func(p *process) bool {
 		if p.isPassive(round.signal) {
-			return p.ignores(round.signal) || p.canFinish()
+			return p.ignores(round.signal) || p.canFinish(programs)
 		}
-		return slices.ContainsFunc(round.all, p.runsExitTrapEarly)
+		return slices.ContainsFunc(round.all, func(child *process) bool { return p.canSpare(child, programs) })
 	}
 	if round.evidence == byPort || slices.ContainsFunc(round.all, seen.hasCommandOf) || !every(launchers, needsNoSignal) {
 		return nil
@@ -93,6 +109,8 @@ const (
 	entrust action = iota
 	// No signal for as long as it runs further steps.
 	finish
+	// The same if the game exits with 0, and otherwise SIGTERM after the game.
+	finishIfSaved
 	// No signal, so that its trap on EXIT runs after the game.
 	spare
 	// The signal, before the game, so that a loop cannot start that again.
@@ -141,13 +159,13 @@ type delivery struct {
 
 func (round plan) delivery(game *process) delivery {
 	path, ancestors, signal := pathTo(game, round.all, round.first, round.signal), game.ancestors(round.all), round.signal
-	above := path[:len(path)-1]
+	above, programs := path[:len(path)-1], slices.Concat([]*process{game}, ancestors)
 	launchers := filter(above, func(each *process) bool { return !each.isRelay() })
 	init := firstOf(above, (*process).signalsGroup)
 	childOf := func(launcher *process) *process { return path[slices.Index(path, launcher)+1] }
 	isKnown := round.isFirst && round.evidence == byPort
 	isSpared := func(each *process) bool {
-		return isKnown && signal == syscall.SIGTERM && game.handles(signal) && each.runsExitTrapEarly(childOf(each))
+		return isKnown && signal == syscall.SIGTERM && game.handles(signal) && each.canSpare(childOf(each), programs)
 	}
 	survivor := firstOf(launchers, func(each *process) bool { return !isSpared(each) && (each.catches(signal) || !each.isPassive(signal)) })
 	if init != nil && survivor != nil && survivor.sendsNoSignal() && !survivor.usesConsole() && len(filter(path, (*process).startsGroup)) == 1 {
@@ -162,12 +180,25 @@ func (round plan) delivery(game *process) delivery {
 			return p.pid == game.parent && p.isShell() && p.canPause(round.games, round.all)
 		})
 	}
-	// With a paused parent, a loop cannot get ahead of the stop, and the exit code shows whether a guessed game has saved.
-	mayFinish := func(p *process) bool {
-		return slices.Contains(ancestors, p) && !p.ignores(signal) && ((isKnown && p.runsOnce()) || (isOnlyGame && planned.parent != nil && p.canFinish()))
+	withoutTrap := func(p *process) action {
+		switch {
+		case !slices.Contains(ancestors, p) || p.ignores(signal):
+			return end
+		case isKnown && p.loopsAfterGame(programs) != loopsRestart:
+			return finish
+		// With a paused parent, a loop cannot get ahead of the stop, and the exit code shows whether the game has saved.
+		case !isOnlyGame || planned.parent == nil:
+			return end
+		case isKnown && p.canFinish(programs):
+			return finish
+		// A program that never listened may be a step before the game. Any other code would start the body of `until ./game`.
+		case p.canFinish(programs), p.uses("until") && p.uses("sleep"):
+			return finishIfSaved
+		}
+		return end
 	}
 	for _, launcher := range launchers {
-		next := step{action: end, launcher: launcher}
+		next := step{launcher: launcher}
 		switch {
 		case isSpared(launcher):
 			next.action = spare
@@ -176,8 +207,8 @@ func (round plan) delivery(game *process) delivery {
 			if at := slices.Index(ancestors, launcher); isKnown && isOneGroup && at >= 0 && every(ancestors[at:], (*process).isShell) {
 				next.probed = ancestors[at:]
 			}
-		case mayFinish(launcher):
-			next.action = finish
+		default:
+			next.action = withoutTrap(launcher)
 		}
 		planned.steps = append(planned.steps, next)
 	}

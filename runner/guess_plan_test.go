@@ -77,7 +77,7 @@ func (line *facts) addEach(label string, processes ...*process) {
 
 func describeStep(step step) string {
 	var line facts
-	line.addEach([]string{"Entrust", "Finish", "Spare", "End"}[step.action], step.launcher)
+	line.addEach([]string{"Entrust", "Finish", "FinishIfSaved", "Spare", "End"}[step.action], step.launcher)
 	if step.action == entrust {
 		line.add(true, "hasAsked %s", []string{"No", "IfSurvived", "Maybe", "Probably"}[step.doubt])
 		line.addEach("probes", step.probed...)
@@ -104,6 +104,7 @@ func describePlan(round plan, seen *seenGame) (lines facts) {
 			line.addEach("pauses", planned.parent)
 		}
 		line.add(planned.sparesLaunchers, "sparesLaunchers")
+		line.add(!isBelowScript([]*process{game}, round.all, round.first), "noScript")
 		lines = append(lines, strings.Join(line, ", "))
 		for _, step := range planned.steps {
 			lines = append(lines, describeStep(step))
@@ -112,16 +113,20 @@ func describePlan(round plan, seen *seenGame) (lines facts) {
 	return lines
 }
 
-func TestPlans(t *testing.T) {
-	var cases []struct {
-		Name, Signal string
-		Processes    []recordedProcess
-		Plan         []string
-	}
-	text, err := os.ReadFile("testdata/plans.json")
+func readCases[Case any](t *testing.T, file string) (cases []Case) {
+	text, err := os.ReadFile("testdata/" + file)
 	if err := errors.Join(err, json.Unmarshal(text, &cases)); err != nil || len(cases) == 0 {
 		t.Fatalf("cannot read the cases: %v", err)
 	}
+	return cases
+}
+
+func TestPlans(t *testing.T) {
+	cases := readCases[struct {
+		Name, Signal string
+		Processes    []recordedProcess
+		Plan         []string
+	}](t, "plans.json")
 	defer func(folder string) { procFolder = folder }(procFolder)
 	for _, each := range cases {
 		t.Run(each.Name, func(t *testing.T) {

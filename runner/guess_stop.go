@@ -73,6 +73,9 @@ func (game *game) guessStop(ctx context.Context, signal syscall.Signal, command 
 }
 
 func (r *round) carryOut(command []string) {
+	if r.plan.isFirst && r.plan.evidence == byPort {
+		r.run.noteScript(r.plan.games, r.all)
+	}
 	r.run.log.follow(r.plan.games...)
 	r.keepAwake(r.plan.games)
 	if r.plan.isFirst && command != nil {
@@ -135,19 +138,19 @@ func (r *round) deliver(planned delivery) {
 	if r.plan.evidence == byPort {
 		r.holdOutput(game)
 	}
-	if len(planned.steps) > 0 && planned.steps[0].action == finish && !planned.sparesLaunchers {
-		r.run.isInterrupted.Store(true)
+	if len(planned.steps) > 0 && slices.Contains([]action{finish, finishIfSaved}, planned.steps[0].action) && !planned.sparesLaunchers {
+		r.run.noteInterruption()
 	}
-	var traps, deferred, finishing []*process
+	var traps, deferred []*process
+	// The steps whose launchers may go on after the game's exit.
+	var left []step
 	for _, step := range planned.steps {
 		switch launcher := step.launcher; {
 		case step.action == entrust:
 			traps = append(traps, launcher)
 			r.entrust(step, game)
-		case step.action == spare:
-			r.add(&r.spared, launcher)
-		case step.action == finish:
-			finishing = append(finishing, launcher)
+		case step.action != end:
+			left = append(left, step)
 		case planned.sparesLaunchers:
 		case !areGone(traps):
 			// Its exit would start the trap before the game has saved.
@@ -162,17 +165,41 @@ func (r *round) deliver(planned delivery) {
 	if r.plan.isFirst && slices.ContainsFunc(traps, (*process).isShell) && game.handles(r.signal) && !game.isGone() {
 		r.run.log.warnOfBothSignalled()
 	}
-	// A program that never listened, and has not stopped in good order, may have been a step before the game.
-	if code := r.signalGame(game, parent); r.plan.evidence == byPort || code == 0 {
-		r.add(&r.finishing, finishing...)
-	} else {
-		deferred = append(deferred, finishing...)
-	}
-	for _, each := range deferred {
-		r.ask(each, syscall.SIGTERM)
-	}
+	r.afterGame(r.signalGame(game, parent), left, deferred)
 	if parent != nil {
 		r.resume(parent)
+	}
+}
+
+// afterGame decides which launchers go on, given the game's exit code or -1. The deferred ones get their signal in any case.
+func (r *round) afterGame(code int, left []step, deferred []*process) {
+	var scripts []*process
+	for _, step := range left {
+		switch {
+		case step.action == finishIfSaved && code != 0:
+			deferred = append(deferred, step.launcher)
+			continue
+		case step.action == spare:
+			r.add(&r.spared, step.launcher)
+		default:
+			r.add(&r.finishing, step.launcher)
+		}
+		scripts = append(scripts, step.launcher)
+	}
+	for _, each := range recoveries(scripts, r.seen.programs(r.all), r.signal, code) {
+		r.run.isRecoverySkipped.Store(true)
+		r.run.log.warnOfSkippedSteps(each, "its crash recovery and later steps")
+		r.ask(each, syscall.SIGTERM)
+	}
+	for _, each := range deferred {
+		r.noteFirstEnd(each)
+		r.ask(each, syscall.SIGTERM)
+	}
+}
+
+func (r *round) noteFirstEnd(launcher *process) {
+	if r.plan.isFirst {
+		r.noteEnd(launcher, r.seen.programs(r.all), atGame)
 	}
 }
 
@@ -186,6 +213,7 @@ func (r *round) end(launcher, parent *process) {
 	if launcher == parent {
 		r.pause(parent, true)
 	}
+	r.noteFirstEnd(launcher)
 	if launcher.catches(syscall.SIGTERM) {
 		r.ask(launcher, r.signal)
 	} else {
@@ -213,6 +241,9 @@ func (r *round) signalGame(game, parent *process) int {
 // entrust lets a launcher stop the game in its own way. It returns when the game has exited, or needs the signal after all.
 func (r *round) entrust(trap step, game *process) {
 	launcher := trap.launcher
+	if r.signal == syscall.SIGTERM {
+		r.noteFirstEnd(launcher)
+	}
 	switch reaction := r.probe(launcher, game, trap.probed); {
 	case reaction == askedGame:
 		r.until(game.isGone, forever)

@@ -70,7 +70,7 @@ func say(format string, values ...any) {
 func (game *game) endOutput(code int) {
 	isClean := code == 0 || code == exitCodeLost || slices.Contains(passedSignals, syscall.Signal(code-128))
 	mayRestart := isClean && !game.isLast && postOnce(fmt.Sprintf("run=%d&mayRestart", game.number)) != "exit"
-	showsSteps := len(game.log.lines) > 0 && (game.stopTarget != "" || code == codeOf(syscall.SIGKILL))
+	showsSteps := len(game.log.lines) > 0 && (game.stopTarget != "" || game.log.hasSkippedSteps || code == codeOf(syscall.SIGKILL))
 	// The container runtime stamps a line when it ends, so an unfinished one would land in the next match's log.
 	if mayRestart {
 		_, _ = os.Stdout.WriteString("\n")
@@ -172,6 +172,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 			say("cannot clean up after run %d: %v", number, err)
 			os.Exit(code)
 		}
+		code = game.reportUnseenCode(terminating, code)
 		game.endOutput(code)
 		if game.isLast {
 			os.Exit(code)

@@ -22,8 +22,24 @@ func (r *round) outlastLaunchers(limit time.Duration) {
 	// The end of any other sleep could start a scheduled job.
 	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(awaited, each.parent) != nil })
 	mortal := filter(finishing, func(p *process) bool { return !p.ignores(syscall.SIGTERM) })
-	loops := filter(mortal, func(p *process) bool { return !p.runsOnce() })
+	programs, began := r.seen.programs(r.all), time.Now()
+	loops := filter(mortal, func(p *process) bool { return p.loopsAfterGame(programs) == loopsRestart })
+	waits := filter(mortal, func(p *process) bool { return p.loopsAfterGame(programs) == loopsWait })
+	// A loop that cannot contain the game may never end by itself.
+	isOverdue := func(p *process) bool {
+		return time.Since(began) >= limit || (slices.Contains(waits, p) && r.timeLeft(maybeAsked) <= 0)
+	}
+	mustEnd := func(p *process) bool {
+		return r.startsOver(p) || ((slices.Contains(loops, p) || isOverdue(p)) && r.isAsleep(p))
+	}
 	endScripts := func(added ...*process) {
+		for _, each := range finishing {
+			if isOverdue(each) {
+				r.noteEnd(each, programs, atGame)
+			} else {
+				r.noteEnd(each, programs, atPause)
+			}
+		}
 		for _, each := range slices.Concat(finishing, added) {
 			r.ask(each, syscall.SIGTERM)
 		}
@@ -31,7 +47,7 @@ func (r *round) outlastLaunchers(limit time.Duration) {
 	}
 	isOver := func() bool {
 		running := filter(finishing, func(p *process) bool { return !p.isGone() })
-		if slices.ContainsFunc(running, r.startsOver) || slices.ContainsFunc(among(running, loops), r.isAsleep) {
+		if slices.ContainsFunc(running, mustEnd) {
 			// A paused script starts nothing that the list would miss.
 			for _, each := range running {
 				r.pause(each, false)
@@ -45,7 +61,7 @@ func (r *round) outlastLaunchers(limit time.Duration) {
 		}
 		return areGone(awaited) && areGone(finishing)
 	}
-	for began, idle := time.Now(), 0; !r.poll(isOver, reactionTime, restartPause); {
+	for idle := 0; !r.poll(isOver, reactionTime, restartPause); {
 		all := descendants()
 		// A loop has started the game again. The next round signals both.
 		if !areGone(slices.Concat(r.spared, r.finishing)) && len(listenersAmong(filter(all, r.isNew), r.run.gamePort())) > 0 {

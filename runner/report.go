@@ -28,6 +28,8 @@ const (
 	maxResponseBytes = 256 << 10
 	// How long a signal that ends the Pod can be held back.
 	announceTimeout = 500 * time.Millisecond
+	// How long the SDK server has to say whether the match has ended.
+	answerTimeout = 2 * time.Second
 )
 
 // report repeats a report until the SDK server gives one of the awaited orders. It returns "" if the context ends first.

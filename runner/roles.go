@@ -195,33 +195,15 @@ func (p *process) mayTrap(name, number string) bool {
 	return p.loadsCode()
 }
 
-func (p *process) loopsAndSleeps() bool { return p.uses("while") && p.uses("sleep") }
-
-// runsOnce is true for a script that ends by itself after its game. A loop over options or lines does not start the game again.
-func (p *process) runsOnce() bool {
-	parts := strings.Split(p.script, "while ")
-	rest := process{script: parts[0]}
-	for _, part := range parts[1:] {
-		condition := part
-		if hasPrefix(part, "IFS=") {
-			_, condition, _ = strings.Cut(part, " ")
-		}
-		if !hasPrefix(condition, "getopts ", "read ") {
-			rest.script += "while "
-		}
-		rest.script += part
-	}
-	return p.script != "" && !rest.uses("while") && !rest.uses("until")
+// runsExitTrapEarly is true for a bash that would run its trap on EXIT at once, and can be left to run it after its child.
+// With that trap, bash catches every fatal signal.
+func (p *process) runsExitTrapEarly(child *process) bool {
+	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() && !p.usesConsole()
 }
 
-// canFinish is true for a script that can go on after its game without starting it again. A loop can be ended when it sleeps.
-func (p *process) canFinish() bool { return p.runsOnce() || p.loopsAndSleeps() }
-
-// runsExitTrapEarly is true for a bash that would run its trap on EXIT at once, and can be left to run it after its child.
-// With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
-func (p *process) runsExitTrapEarly(child *process) bool {
-	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() && !p.usesConsole() &&
-		!p.loopsAndSleeps()
+// endsAtTerm is true if SIGTERM ends the script. It may still run a trap on EXIT.
+func (p *process) endsAtTerm() bool {
+	return !p.ignores(syscall.SIGTERM) && (!p.catches(syscall.SIGTERM) || (p.catches(syscall.SIGVTALRM) && !p.mayTrap("TERM", "15")))
 }
 
 // mayPrompt is true for a script that can be waiting for the Enter key.
@@ -338,6 +320,17 @@ func scriptsAboveConsoles(games, all []*process) []*process {
 			return game.parent == p.pid && game.hasInput() && game.input == p.input && !game.isInBackground()
 		}) && p.canPause(games, all)
 	})
+}
+
+// isBelowScript is true if the run's exit code comes from a script, and not from a game or another program.
+func isBelowScript(games, all []*process, first int) bool {
+	for _, game := range games {
+		path := pathTo(game, all, first, syscall.SIGTERM)
+		if outermost := firstOf(path[:len(path)-1], func(p *process) bool { return !p.isRelay() }); outermost != nil {
+			return outermost.isShell()
+		}
+	}
+	return false
 }
 
 func (p *process) newestChild(all []*process) (child *process) {

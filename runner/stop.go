@@ -1,4 +1,4 @@
-// This file stops a game as its stopTarget declares, and then stops what is left. It uses no script text.
+// This file stops a game as its stopTarget declares, and then stops what is left. Only its warnings use script text.
 // src/runtime/games/decide-declared-stop.ts has the same rules, and tests/game-table/ compares the two.
 
 package main
@@ -75,6 +75,7 @@ func (s *stopper) stopGamesThenLaunchers() {
 		s.resume(paused...)
 		paused = nil
 	}
+	programs := slices.Concat(games, launchers)
 	// The innermost goes first, so that an init or su outlasts a script's backup.
 	for _, each := range slices.Backward(launchers) {
 		// This script has run its trap on TERM, and carried on.
@@ -82,12 +83,14 @@ func (s *stopper) stopGamesThenLaunchers() {
 			_ = s.run.log.send(each, syscall.SIGHUP)
 		}
 		if slices.Contains(paused, each) {
+			s.noteEnd(each, programs, atGame)
 			s.terminate(each)
 		} else if s.run.stopCommand == nil && !s.outlast([]*process{each}, reactionTime) {
 			// The launcher may read the output of a game that it has just started.
 			for _, game := range s.restartedGames() {
 				s.holdOutput(game)
 			}
+			s.noteEnd(each, programs, atGame)
 			s.terminate(each)
 		}
 		if !s.outlastLauncher(each, launchers) {

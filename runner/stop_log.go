@@ -30,7 +30,8 @@ type stopLog struct {
 	unsent chan string
 	sent   chan struct{}
 	// The processes whose exit is yet to be logged.
-	followed []*process
+	followed        []*process
+	hasSkippedSteps bool
 }
 
 // begin leaves the log silent for a single process without a target, where there is no choice to explain.
@@ -43,7 +44,7 @@ func (log *stopLog) begin(ctx context.Context, run *game) {
 	defer log.mutex.Unlock()
 	log.run, log.began = run, time.Now()
 	log.followed = filter(all, func(p *process) bool { return p.pid == run.pid })
-	log.unsent, log.sent = make(chan string, maxStopLines+1), make(chan struct{})
+	log.unsent, log.sent = make(chan string, maxStopLines+2), make(chan struct{})
 	go func() {
 		defer close(log.sent)
 		for line := range log.unsent {
@@ -107,6 +108,10 @@ func (log *stopLog) print(text string) {
 	if len(log.lines) == maxStopLines {
 		text = "further steps are not logged"
 	}
+	log.add(text)
+}
+
+func (log *stopLog) add(text string) {
 	line := fmt.Sprintf("stop +%.1fs: %s", time.Since(log.began).Seconds(), text)
 	log.lines = append(log.lines, line)
 	log.unsent <- line
@@ -119,6 +124,17 @@ func (log *stopLog) warnOfBothSignalled() {
 	if log.run != nil {
 		log.print("both a trap and its game were signalled")
 		postOnce(fmt.Sprintf("run=%d&bothSignalled", log.run.number))
+	}
+}
+
+// warnOfSkippedSteps acts once, also beyond the limit of lines.
+func (log *stopLog) warnOfSkippedSteps(script *process, steps string) {
+	log.mutex.Lock()
+	defer log.mutex.Unlock()
+	if log.run != nil && !log.hasSkippedSteps {
+		log.hasSkippedSteps = true
+		log.add(fmt.Sprintf("ending %s, which skips %s", script.label(), steps))
+		postOnce(fmt.Sprintf("run=%d&stepsSkipped", log.run.number))
 	}
 }
 

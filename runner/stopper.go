@@ -31,6 +31,13 @@ type stopper struct {
 	paused []*process
 }
 
+// noteEnd is called before a launcher of the programs gets a signal that it cannot handle. The point is how far it has got.
+func (s *stopper) noteEnd(launcher *process, programs []*process, point point) {
+	if s.ctx.Err() == nil && launcher.isShell() && launcher.endsAtTerm() && !launcher.isGone() && launcher.hasStepsAfter(point, programs) {
+		s.run.log.warnOfSkippedSteps(launcher, "its steps after the game")
+	}
+}
+
 // terminate sends SIGTERM, and ends a pause.
 func (s *stopper) terminate(p *process) {
 	s.ask(p, syscall.SIGTERM)
@@ -85,9 +92,12 @@ func (s *stopper) keepAwake(games []*process) {
 	}()
 }
 
-// noteExit reports a game that was killed or has failed. It returns the exit code, which is known only while the game's parent is paused.
+// noteExit reports and returns the exit code, which is known only while the game's parent is paused.
 func (s *stopper) noteExit(game *process) int {
 	code := game.zombieCode()
+	if code >= 0 {
+		s.run.gameCode.Store(&code)
+	}
 	clean := []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTERM}
 	if isSignal := code > 128 && code < 160; isSignal && !slices.Contains(clean, syscall.Signal(code-128)) {
 		s.run.killedWith.Store(int32(code))

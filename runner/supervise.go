@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
@@ -15,6 +16,9 @@ const gameLostCode = 1
 
 // In place of 143, for a script whose `kill 0` has destroyed its game's exit code. src/api/core/container-exit.ts has the same.
 const exitCodeLost = 198
+
+// For a script that was ended, because it would have taken the stop for a crash. src/api/core/container-exit.ts has the same.
+const recoverySkipped = 199
 
 // How long the remaining processes then get to stop. Their server may still be taking players.
 const gameLostGrace = 10 * time.Second
@@ -109,12 +113,51 @@ func (game *game) isStoppedBy(signal syscall.Signal) bool {
 }
 
 func (game *game) result() int {
-	code := cmp.Or(int(game.killedWith.Load()), game.exitCode())
-	if code == codeOf(syscall.SIGTERM) || (code == 0 && game.isInterrupted.Load()) {
+	if game.isRecoverySkipped.Load() {
+		return recoverySkipped
+	}
+	game.asking.Wait()
+	code, own := cmp.Or(int(game.killedWith.Load()), game.exitCode()), game.gameCode.Load()
+	hasFinished := game.hadMatchEnded.Load() && own != nil && *own == 0
+	if code == codeOf(syscall.SIGTERM) || (code == 0 && game.isInterrupted.Load() && !hasFinished) {
 		code = cmp.Or(int(game.failedWith.Load()), codeOf(syscall.SIGTERM))
 	}
 	if slices.Contains(game.normalExitCodes, strconv.Itoa(code)) {
 		return 0
+	}
+	return code
+}
+
+// noteInterruption asks whether the match has ended, without holding up the stop.
+func (game *game) noteInterruption() {
+	if !game.isInterrupted.Swap(true) {
+		game.asking.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
+			defer cancel()
+			game.hadMatchEnded.Store(post(ctx, fmt.Sprintf("run=%d&hasEnded", game.number)) == "stop")
+		})
+	}
+}
+
+func (game *game) noteScript(games, all []*process) {
+	if game.stopTarget == "" && isBelowScript(games, all, game.pid) {
+		game.hasScript.Store(true)
+	}
+}
+
+// reportUnseenCode tells the SDK server if the code 0 is only a script's. Once the match has ended, another code replaces it.
+func (game *game) reportUnseenCode(ctx context.Context, code int) int {
+	if code != 0 || !game.hasScript.Load() || game.gameCode.Load() != nil {
+		return code
+	}
+	timeout := decisionTimeout
+	if game.isLast {
+		ctx, timeout = context.Background(), answerTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if report(ctx, fmt.Sprintf("run=%d&codeUnseen", game.number), "hold", "stop", "exit") == "stop" {
+		return exitCodeLost
 	}
 	return code
 }

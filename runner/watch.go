@@ -53,6 +53,7 @@ func (game *game) watch(ctx context.Context) bool {
 			continue
 		}
 		game.noteGames(games)
+		game.noteScript(games, known)
 		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, encode(tcp), encode(udp))) == "hold"
 	}
 	debug.FreeOSMemory()

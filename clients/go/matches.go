@@ -49,7 +49,7 @@ type Match struct {
 	StopResult StopResult
 	// StopFailure is "Crashed" or "Killed", with StopFailed.
 	StopFailure string
-	// StopExitCode is the game's exit code, with StopFailed, or with StopUnknown if it is that of a stop signal.
+	// StopExitCode is the run's exit code, with StopFailed or StopUnknown, if it was seen.
 	StopExitCode int
 	// EndedAtExact is false if EndedAt is only when the end was noticed.
 	EndedAtExact bool

@@ -15,6 +15,7 @@ import {
   ASSUMED_GRACE_MS,
   declaredPortsIn,
   exitCodeAfter,
+  isGameCodeUnseen,
   pollUntil,
   REACTION_MS,
 } from "#runtime/games/stop-request.ts";
@@ -22,6 +23,7 @@ import {
   GAME_LOST,
   GAME_LOST_CODE,
   GAME_LOST_GRACE_MS,
+  type Sighting,
   sightGame,
   untilGameIsLost,
   untilOnlyScriptsRun,
@@ -47,6 +49,8 @@ export interface GameExit {
   readonly cause: "Completed" | "Stopped" | "Drained" | "Crashed";
   /** The game below a script had exited before the request to stop, which a script's `kill 0` sends too. */
   readonly hadExited?: boolean;
+  /** The code is what the stop has concluded, and not the command's. */
+  readonly isCorrected?: true;
 }
 
 type Streams = Pick<ChildProcess, "stdin" | "stdout" | "stderr">;
@@ -68,6 +72,7 @@ export class GameProcess {
   readonly #stopping = new AbortController();
   /** The processes that listen on the game's port, if a script has started them. */
   #seen: readonly ProcessIdentity[] | undefined;
+  #sighting: Sighting | undefined;
   #hadExited = false;
   #isLauncher = false;
   /** Decided at the first request to stop. */
@@ -126,7 +131,8 @@ export class GameProcess {
       target: options.stopTarget,
       declaredPorts: declaredPortsIn(process.env),
       onStep: (line) => sdk.reportStopStep(line),
-      onBothSignalled: () => sdk.reportBothSignalled(),
+      onWarning: (warning) => sdk.warn(warning),
+      hasMatchEnded: () => sdk.hasMatchEnded(),
       clock: systemClock,
       log,
       write: this.#write,
@@ -148,7 +154,7 @@ export class GameProcess {
         await this.#game.finish();
         stdin?.destroy();
         const corrected = exitCodeAfter(exit.code, this.#game.verdict);
-        resolve(corrected === exit.code ? exit : this.#exit(corrected, null));
+        resolve(corrected === exit.code ? exit : { ...this.#exit(corrected, null), isCorrected: true });
       }),
     );
     if (hasOwnGroup(options)) killGroupWithWrapper(child, this.exited);
@@ -165,6 +171,16 @@ export class GameProcess {
   /** Aborts when the game is asked to stop, or its command exits. */
   get stopping(): AbortSignal {
     return this.#stopping.signal;
+  }
+
+  /** After the exit: the game's own code, if a stop has seen it below a script. */
+  get gameCode(): number | undefined {
+    return this.#game.verdict.gameCode;
+  }
+
+  /** After the exit: whether there is no stop target, and a script has hidden the game's own code. */
+  get isCodeUnseen(): boolean {
+    return !this.#options.stopTarget && isGameCodeUnseen(this.#game.verdict, this.#game.seen, this.#sighting);
   }
 
   /** Call before the server is reported as ready. */
@@ -197,6 +213,7 @@ export class GameProcess {
       write: this.#write,
     };
     const sighting = await sightGame(options);
+    this.#sighting = sighting;
     const fail = (): void => {
       if (this.isStopping) return;
       this.#isLost = true;

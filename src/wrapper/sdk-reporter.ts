@@ -2,6 +2,7 @@
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import type { StopWarning } from "#api/core/supervision.ts";
 import { systemClock } from "#runtime/clock.ts";
 
 /** Shorter than the smallest `health.periodSeconds`. */
@@ -65,11 +66,13 @@ export class SdkReporter {
   /**
    * Calls Shutdown, unless a read shows that `unless` holds. Each attempt has its own read, because a restarting SDK
    * server fails both. If only the read fails, the call is made: a sidecar may be waiting for it before it exits.
+   * Each attempt begins with `before`.
    */
-  async shutdown(unless?: (server: ServerView) => boolean): Promise<void> {
+  async shutdown(unless?: (server: ServerView) => boolean, before?: () => Promise<void>): Promise<void> {
     const signal = AbortSignal.timeout(SHUTDOWN_TIMEOUT_MS);
     try {
       for (; ; await systemClock.sleep(RETRY_MS, signal)) {
+        await before?.();
         const server = unless && (await this.gameServer(AbortSignal.timeout(LAST_READ_MS)).catch(() => undefined));
         if ((server && unless(server)) || (await this.#call("POST", "/shutdown", signal))) return;
       }
@@ -105,13 +108,23 @@ export class SdkReporter {
   }
 
   /** Makes Stadion's SDK server record a warning. Others refuse the call. */
-  reportBothSignalled(): void {
-    this.#send("POST", "/stadion/runner?run=1&bothSignalled", AbortSignal.timeout(REQUEST_TIMEOUT_MS))
-      .then(text)
-      .catch(() => {});
+  warn(warning: StopWarning): void {
+    this.#sentSteps = Promise.all([this.#sentSteps, this.#report(warning)]);
   }
 
-  /** Does the same for a game that has exited during a match. A test run must not be reported as run 1. */
+  /** With `codeUnseen`, also reports that a script has hidden the game's exit code. Only Stadion's SDK server answers. */
+  async hasMatchEnded(flag: "hasEnded" | "codeUnseen" = "hasEnded"): Promise<boolean> {
+    return (await this.#report(flag)) === "stop";
+  }
+
+  /** Resolves with the order, or with undefined if the call fails. */
+  #report(flag: string): Promise<string | undefined> {
+    return this.#send("POST", `/stadion/runner?run=1&${flag}`, AbortSignal.timeout(LAST_READ_MS))
+      .then(text)
+      .catch(() => undefined);
+  }
+
+  /** Causes a warning about a game that has exited during a match. A test run must not be reported as run 1. */
   reportGameExit(signal: AbortSignal): void {
     this.isAllocated(signal)
       .then((isAllocated) =>

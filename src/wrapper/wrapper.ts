@@ -1,10 +1,11 @@
 /** Runs an unmodified game server and makes its SDK calls. */
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";
 import { restoreLoaderVariables } from "#runtime/loader-variables.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
-import { GameProcess } from "./game-process.ts";
+import { type GameExit, GameProcess } from "./game-process.ts";
 import type { WrapperOptions } from "./options.ts";
 import { type Annotations, isInMatch, SdkReporter } from "./sdk-reporter.ts";
 import { waitForLine } from "./wait-for-line.ts";
@@ -75,18 +76,29 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   // Shutdown would hide a crash or a failed start from events, canaries and the Fleet's back-off.
   // It would also complete a match that a liveness probe or an eviction has cut short.
   const isCutShort = exit.cause === "Stopped" && !exit.hadExited;
-  if (wasReady && exit.cause !== "Crashed") await sdk.shutdown(isCutShort ? isInMatch : undefined);
+  // A failed container could be seen before the Shutdown, and would count as a crash.
+  const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
+  let isCodeLost = false;
+  const reportUnseenCode = async (): Promise<void> => {
+    if (isNormal && game.isCodeUnseen) isCodeLost ||= await sdk.hasMatchEnded("codeUnseen");
+  };
+  if (wasReady && exit.cause !== "Crashed") await sdk.shutdown(isCutShort ? isInMatch : undefined, reportUnseenCode);
   await game.flush();
   // With `#!/usr/bin/env`, the script starts, and `env` fails.
   const problem = !wasReady && exit.code === NOT_FOUND && (await (await failedStarts()).interpreterProblem(program));
   if (problem) log(`cannot start ${program}: ${problem}`);
-  const ending = exit.signal ? `was killed by ${exit.signal}` : `exited with code ${exit.code}`;
+  log(`${describeExit(exit, game.gameCode, options)}${wasReady ? "" : " before it was ready"}`);
+  if (!isCodeLost) return isNormal ? 0 : exit.code;
+  log(`exiting with code ${EXIT_CODE_LOST}, because a script has hidden the game's own: start the game with exec`);
+  return EXIT_CODE_LOST;
+}
+
+function describeExit(exit: GameExit, gameCode: number | undefined, { stopTarget }: WrapperOptions): string {
+  if (exit.isCorrected)
+    return `the game ${gameCode === undefined ? "has stopped" : `exited with code ${gameCode}`}, and the run ends with code ${exit.code}`;
   // With this target, a start script gets the signal only after its game has exited.
-  const isAfterGame = options.stopTarget === "Game" && exit.cause === "Stopped" && exit.signal;
-  log(`the game ${isAfterGame ? "has stopped" : `command ${ending}`}${wasReady ? "" : " before it was ready"}`);
-  // A failed container could be seen before the Shutdown, and would count as a crash.
-  const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
-  return isNormal ? 0 : exit.code;
+  if (stopTarget === "Game" && exit.cause === "Stopped" && exit.signal) return "the game has stopped";
+  return `the game command ${exit.signal ? `was killed by ${exit.signal}` : `exited with code ${exit.code}`}`;
 }
 
 /** A warning lasts until its annotation is removed. A new reason or an earlier deadline is still the same warning. */

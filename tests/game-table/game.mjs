@@ -30,7 +30,8 @@ function stop(request) {
   setTimeout(
     () => {
       note("saved");
-      process.exit(0);
+      // A JVM exits with 143.
+      process.exit(Number(flags.code ?? 0));
     },
     Number(flags["save-ms"] ?? 300),
   );

@@ -91,7 +91,7 @@ export const inCluster =
       }
       const why = await stadion(`why ${fleet}`);
       if (game.containerSignal && why.includes("No failures")) return "Clean";
-      expect(why).toMatch(/SIGKILL|Crashed|crashed while stopping/);
+      expect(why).toMatch(/SIGKILL|Crashed|crashed while stopping|before its crash recovery/);
       return why.includes("SIGKILL") ? "Killed" : "Crashed";
     };
     return {

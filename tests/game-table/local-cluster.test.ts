@@ -20,6 +20,7 @@ import { playDebianGames, uploadBelowLaunchers } from "./debian-games.ts";
 import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
 import { playLostExitCodes } from "./lost-exit-code.ts";
 import { type Game, writeFiles } from "./run-table.ts";
+import { endOfMatch, playScriptStops } from "./script-stops.ts";
 
 const cluster = useCluster("--no-quick-start");
 const env = { NODE: process.execPath, GAME_HOST: "127.0.0.1" };
@@ -36,6 +37,7 @@ async function start(cleanup: AsyncDisposableStack, script: string, more: Partia
 
 playDebianGames(options);
 playLostExitCodes(options, [process.execPath, join(ROOT, "dist/wrap.mjs")]);
+playScriptStops(options, [process.execPath, join(ROOT, "dist/wrap.mjs")]);
 uploadBelowLaunchers(options);
 
 test("postStart runs once, and what it starts lasts as long as the container", async () => {
@@ -185,6 +187,33 @@ test("a new node agent resumes the script that the last one paused, and the next
   await allocate(options, fleet, "b");
   await stadionOn(options, `match end b --fleet ${fleet}`);
   await eventually(() => expect(events()).toBe("SIGTERM\nsaved\nbackup\n".repeat(2)));
+});
+
+test("a game that exits while no node agent runs is not reported as killed, and starts no recovery", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const game = "./game --save-ms=4000";
+  const scripts = [`exec ${game}`, `./helper &\n${game}\n./upload 0`, `${game} --code=143 || ./note restored`];
+  const play = (script: string) => start(cleanup, script, { graceSeconds: 8, spec: { reuse: undefined } });
+  const games = await Promise.all(scripts.map(play));
+  const each = <T>(act: (fleet: string) => Promise<T>): Promise<T[]> =>
+    Promise.all(games.map(({ fleet }) => act(fleet)));
+  await each((fleet) => allocate(options, fleet, "a"));
+  await each((fleet) => stadionOn(options, `match end a --fleet ${fleet}`));
+  await eventually(() => expect(games.map(({ events }) => events())).toEqual(scripts.map(() => "SIGTERM\n")));
+  // The supervisor would start another agent at once.
+  process.kill(cluster.supervisor.pid, "SIGSTOP");
+  killAll(childrenOf(cluster.supervisor.pid).filter(({ command }) => command.join(" ").includes("agent")));
+  await sleep(9000).finally(() => process.kill(cluster.supervisor.pid, "SIGCONT"));
+  expect(await each((fleet) => endOfMatch(options, fleet, "a"))).toEqual([
+    "Completed Clean",
+    "Completed Clean",
+    "Completed Failed 199",
+  ]);
+  expect(games.map(({ events }) => events().replace("SIGTERM\nsaved\n", ""))).toEqual([
+    "",
+    "uploaded\nhelper stopped\n",
+    "",
+  ]);
 });
 
 test("a new node agent leaves alone the upload after a game that the last one saw", async () => {

@@ -92,6 +92,66 @@ const STEPS: readonly Row[] = [
   { name: "timeout", script: "timeout --kill-after=1 6h ./game --save-ms=3000\necho Ended", needs: ["timeout"] },
 ];
 
+const WAIT = "until test -x game; do sleep 1; done";
+const FAILS_ONCE = "{ [ -e tried$$ ] || ! touch tried$$; }";
+
+const LOOPS: readonly Row[] = [
+  { name: "an upload after a wait with until", script: `${WAIT}\n${GAME}\n./upload`, ...UPLOADS },
+  {
+    name: "an upload after a wait and a sleep",
+    script: "while ! test -x game; do sleep 1; done\n./game\nsleep 1\n./upload 0",
+    ...UPLOADS,
+  },
+  { name: "an upload after a wait and nice", script: `${WAIT}\nnice ./game\n./upload 0`, ...UPLOADS },
+  {
+    name: "an upload that is retried",
+    script: `./game\nuntil ${FAILS_ONCE} && ./upload 0; do sleep 1; done`,
+    ...UPLOADS,
+  },
+  {
+    name: "a retry that never works",
+    script: "./game\nuntil test -e never; do sleep 1; done",
+    graceSeconds: 12,
+    restartsSlowly: true,
+  },
+  { name: "a loop that only keeps its script alive", script: "./game &\nwhile :; do sleep 1; done" },
+  { name: "a restart loop with until", script: "until ./game --code=143; do ./note restored; sleep 1; done" },
+];
+
+/** Like a JVM, this game saves, and then exits with the signal's code. */
+const JAVA = "./game --code=143";
+
+const RECOVERIES: readonly Row[] = [
+  {
+    name: "a crash recovery",
+    everywhere: true,
+    script: `${JAVA} || ./note restored`,
+    needsExitCode: true,
+    end: "Crashed",
+  },
+  {
+    name: "a crash recovery that tests the code, below a trap on EXIT",
+    script: `trap './note unlocked' EXIT\n${JAVA}\nif [ $? -ne 0 ]; then ./note restored; fi`,
+    shell: "bash",
+    needsExitCode: true,
+    events: ["SIGTERM", "saved", "unlocked"],
+    end: "Crashed",
+  },
+  { name: "a crash recovery after a good save", script: "./game || ./note restored\n./upload 0", ...UPLOADS },
+  {
+    name: "a crash recovery after a failed save",
+    script: "./game --fails || ./note restored",
+    needsExitCode: true,
+    events: ["SIGTERM", "restored"],
+    end: "Crashed",
+  },
+  ...[";", "|| true;", "|| :;", "|| code=$?;", "; true; [ $? -ne 0 ] ||"].map((between) => ({
+    name: `an upload after the code 143 and ${between}`,
+    script: `test -x game || ./note restored\n${JAVA} ${between} ./upload 0`,
+    ...UPLOADS,
+  })),
+];
+
 const TRAPS: readonly Row[] = [
   { name: "a trap with one wait, and a slow save", ...FORWARDS_ONCE },
   {
@@ -220,4 +280,4 @@ const SUSPENDED: readonly Row[] = [undefined, "Game" as const, "Command" as cons
   ];
 });
 
-export const START_SCRIPTS: readonly Row[] = [...STEPS, ...TRAPS, ...KILLS, ...SUSPENDED];
+export const START_SCRIPTS: readonly Row[] = [...STEPS, ...LOOPS, ...RECOVERIES, ...TRAPS, ...KILLS, ...SUSPENDED];

@@ -78,10 +78,14 @@ describe.runIf(goVersion())("the runner", () => {
       gameExited,
       stopStep,
       mayRestart,
+      stepsSkipped,
+      hasEnded,
+      codeUnseen,
     }: RunReport): Promise<RunOrder> => {
       if (run === undefined) return { run: 1, replacements: {}, port, ...game.launch };
       if (listening) listens.resolve();
-      if (listening || isTerminating || gameExited || stopStep || mayRestart) return "hold";
+      if (listening || isTerminating || gameExited || stopStep || mayRestart || stepsSkipped) return "hold";
+      if (hasEnded || codeUnseen) return "hold";
       return exitCode === undefined ? stops.promise : "exit";
     };
     const env = { ...(await serveSdk(cleanup, runnerRoute({ report }))), ...(await secondPort(game)) };

@@ -100,7 +100,7 @@ public sealed record MatchInfo : MatchServer
     /// <summary>With the result Failed: Crashed or Killed.</summary>
     public string StopFailure { get; init; } = "";
 
-    /// <summary>The game's exit code, with Failed, or with Unknown if it is that of a stop signal. Otherwise 0.</summary>
+    /// <summary>The run's exit code, with Failed or Unknown, if it was seen. Otherwise 0.</summary>
     public int StopExitCode { get; init; }
 
     /// <summary>If false, EndedAt is only when the end was noticed.</summary>

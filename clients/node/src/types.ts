@@ -225,7 +225,7 @@ export interface Match extends Server {
   readonly stopResult?: StopResult | "";
   /** With the result `Failed`: `Crashed` or `Killed`. */
   readonly stopFailure?: string;
-  /** The game's exit code, with `Failed`, or with `Unknown` if it is that of a stop signal. Otherwise 0. */
+  /** The run's exit code, with `Failed` or `Unknown`, if it was seen. Otherwise 0. */
   readonly stopExitCode?: number;
   /** If false, `endedAt` is only when the end was noticed. */
   readonly endedAtExact?: boolean;

@@ -33,8 +33,12 @@ const KILLED = 137;
 /**
  * The wrapper, the runner and the keeper exit with this in place of 143 if SIGTERM kills a start script after its game has exited,
  * as with `kill 0`. No signal, shell or system error gives this code.
+ * Once the match has ended, it also replaces the 0 of a script whose game's own code was not seen.
  */
 export const EXIT_CODE_LOST = 198;
+
+/** The code of a run whose start script was ended, because it would have taken the stop for a crash. */
+export const RECOVERY_SKIPPED = 199;
 
 /**
  * Success, and death by a signal that asks a program to stop: HUP, INT, QUIT, USR1, USR2 or TERM. An image's `STOPSIGNAL` and

@@ -26,6 +26,12 @@ export interface RunReport {
   readonly isTerminating?: boolean;
   /** A stop has signalled both a script's trap and its game. The order means nothing. */
   readonly bothSignalled?: boolean;
+  /** A stop has ended a script before its steps after the game. The order means nothing. */
+  readonly stepsSkipped?: boolean;
+  /** Asks whether the match has ended. The order is `stop` if it has, and otherwise `hold`. */
+  readonly hasEnded?: boolean;
+  /** The same, after a script has exited normally without its game's code being seen. `hold` means that this is stored. */
+  readonly codeUnseen?: boolean;
   /** The game has exited below a launcher that works on. The order is `hold` during a match, and otherwise `stop`. */
   readonly gameExited?: boolean;
   /** A signal or an exit, for the SDK server's log. The order means nothing. */
@@ -33,6 +39,9 @@ export interface RunReport {
   /** Asks whether another run can follow this one. The order is `exit` if none can. */
   readonly mayRestart?: boolean;
 }
+
+/** The reports that only cause a warning. */
+export type StopWarning = "bothSignalled" | "stepsSkipped";
 
 /** With their numbers on Linux. */
 export const STOP_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGUSR2: 12, SIGTERM: 15 } as const;
@@ -106,6 +115,7 @@ export function lastRunOutput(output: string, run?: number): string {
 
 /** The reasons of a GameServer's Warning events about a stop that may have lost a save, although it left no record. */
 export const BOTH_SIGNALLED = "TrapAndGameSignalled";
+export const STEPS_SKIPPED = "StepsSkipped";
 export const TEST_RUN_KILLED = "TestRunKilled";
 
 const WHERE_TO_SET =
@@ -116,6 +126,7 @@ export const STOP_TARGET_ADVICE = `If the game never began to stop, check the st
 
 export const STOP_WARNINGS = {
   [BOTH_SIGNALLED]: `Both a script's trap and its game got the stop signal. That is harmless unless the trap also signals the game. To signal the game once and run the trap afterwards, choose the stop target Game. Command needs the game in the background (& and wait). ${WHERE_TO_SET}`,
+  [STEPS_SKIPPED]: `A stop ended the start script, so a step after the game, such as an upload or a crash recovery, did not run or finish. The game's log names the script. To keep its steps, run the game in the background, pass the signal on in a trap, and choose the stop target Command. ${WHERE_TO_SET}`,
   [TEST_RUN_KILLED]: `The test run did not stop in time, and needed SIGKILL. A slow save can cause this, because a test run may get less time than a match. ${STOP_TARGET_ADVICE}`,
 } as const;
 
@@ -127,6 +138,9 @@ export const PORT_TAKEN = "PortTaken";
 /** The message of a `PortTaken` event. `port` is like `UDP/7000`. */
 export const takenPortWarning = (port: string): string =>
   `Another program had ${port.replace("/", " port ")} when the game started, so players may reach that program. Unless it forwards them to the game, stop it or give the game other ports, and then replace this server.`;
+
+/** The last line in the log of a local game that has failed after that. */
+export const READER_KILLED = "stadion: the reader of this output was killed, so the game could not write to it";
 
 /** The message of an `SDKChangeDropped` event. The CLI finds the event by this text, which earlier SDK servers use too. */
 export const REPEATED_READY = "Ready() does not end a launched game's match. To end it, call Shutdown() or exit.";

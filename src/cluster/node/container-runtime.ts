@@ -14,6 +14,8 @@ export interface ContainerEnd {
   readonly finishedAt: number;
   /** The pod's handler wants another run at once, whatever the restart policy. */
   readonly startsAgain?: true;
+  /** The run has completed, but a script has hidden its game's own code. */
+  readonly isCodeUnseen?: true;
 }
 
 /** Runs a command with a container's environment, folder and user. `expand` replaces `$(NAME)`. Rejects if it cannot be started. */

@@ -1,4 +1,5 @@
 /** The words for the end of a server or a match. */
+import { EXIT_CODE_LOST, RECOVERY_SKIPPED } from "#api/core/container-exit.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { describeFailedStop, END_REASONS, type EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
@@ -13,8 +14,11 @@ export const knownReason = (text: string | undefined): EndReason | undefined =>
   text !== undefined && isEndReason(text) ? text : undefined;
 
 /** A start script or an error handler may call `Shutdown()` after a crash. That looks the same as a crash while stopping. */
-export const mayHideCrash = ({ reason, inMatch, stopFailure }: Cause): boolean =>
-  reason === "Completed" && inMatch === true && stopFailure === "Crashed";
+export const mayHideCrash = (cause: Cause): boolean =>
+  cause.reason === "Completed" && cause.inMatch === true && cause.stopFailure === "Crashed" && !skippedRecovery(cause);
+
+export const skippedRecovery = ({ stopExitCode, exitCode }: Cause): boolean =>
+  (stopExitCode || exitCode) === RECOVERY_SKIPPED;
 
 /** Reasons whose summaries already speak of the match, or after which the clause would mislead. */
 const WITHOUT_MATCH_CLAUSE = [
@@ -27,7 +31,9 @@ const WITHOUT_MATCH_CLAUSE = [
   "ExitCodeLost",
 ];
 
-function summaryOf({ reason, inMatch, lastState }: Cause): string {
+function summaryOf({ reason, inMatch, lastState, signal }: Cause): string {
+  // Below a script, the game itself may have saved and exited with 0.
+  if (reason === "Crashed" && signal === "SIGTERM") return "The run was stopped from outside";
   if (reason === "Completed" && inMatch) return "The match finished";
   // Agones stores no reason for a scale-down, so this is not attributed to the game.
   if (reason === "Completed" && lastState === "Ready") return "The server shut down while Ready";
@@ -45,10 +51,14 @@ function exitClause({ exitCode, signal, stopExitCode }: Cause): string {
   return code === undefined ? "" : ` (exit code ${code}${name ? `, ${name}` : ""})`;
 }
 
-const stopClause = (cause: Cause): string =>
-  cause.stopExitCode && !cause.stopFailure
-    ? `, and the run ended on a stop signal${exitClause(cause)}, so the game may not have saved`
-    : describeFailedStop(cause.stopFailure) + exitClause(cause);
+function stopClause(cause: Cause): string {
+  const { stopExitCode, stopFailure } = cause;
+  if (skippedRecovery(cause)) return `, and the start script was ended before its crash recovery${exitClause(cause)}`;
+  if (!stopExitCode || stopFailure) return describeFailedStop(stopFailure) + exitClause(cause);
+  return stopExitCode === EXIT_CODE_LOST
+    ? ", but a start script hid the game's exit code, so the game may have crashed or not saved"
+    : `, and the run ended on a stop signal${exitClause(cause)}, so the game may not have saved`;
+}
 
 export function describeCause(cause: Cause): string {
   if (mayHideCrash(cause))

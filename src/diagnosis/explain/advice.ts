@@ -1,10 +1,10 @@
 /** What to try after a game server has failed. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { EXIT_CODE_LOST, type StopFailure } from "#api/core/container-exit.ts";
-import { STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
+import { READER_KILLED, STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import { loadAdviceFor, parameterAdvice } from "../allocations/decide-match-cause.ts";
-import { type Cause, mayHideCrash } from "../ends/describe-end.ts";
+import { type Cause, mayHideCrash, skippedRecovery } from "../ends/describe-end.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
@@ -63,7 +63,16 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
 const HIDDEN_CRASH = `${BY_STOP_FAILURE.Crashed} Shutdown() gives the match the outcome Completed, so after a crash, the game and its start script must exit with an error without calling it.`;
 
 const STOPPED_BY_SIGNAL =
-  "Check the game's save. A Java game exits like this after it has saved, but a game without a signal handler has not. A stop below a start script always gives this code, unless the script uses exec or a trap. Make the game save and exit with 0, or stop it in its own way, with --stop-command, --stop-signal or a preStop hook.";
+  "Check the game's save. A Java game exits like this after it has saved, but a game without a signal handler has not. The code can also be that of a start script that the stop has ended. Make the game save and exit with 0, or stop it in its own way, with --stop-command, --stop-signal or a preStop hook.";
+
+const HIDDEN_CODE =
+  "Start the game with exec. If a step must follow it, pass the stop signal and the game's exit code on, and choose the stop target Command.";
+
+const SKIPPED_RECOVERY =
+  "The game exited with the stop signal's code, as a Java game does after it has saved, and its script would have taken that for a crash. Make the script accept that code, as in: ./server || [ $? = 143 ] || ./recover";
+
+const KILLED_READER =
+  "Something killed the reader that copies the game's output to its log: the shell stadion-log and its cat. Check the host's scripts, and look for the out-of-memory killer in its kernel log.";
 
 const EXITED_EARLY =
   'The command exited with code 0 before the game was Ready, so read its output for the cause. A start script can hide a failure, as a pipe does without "set -o pipefail". It must also wait for the game.';
@@ -80,7 +89,10 @@ const BESIDES_PARAMETERS: Partial<Record<EndReason, string>> = {
 
 export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   const { reason, inMatch, signal, stopFailure, parameters, exitCode, stateSeconds } = failure;
+  if (failure.output?.trimEnd().endsWith(READER_KILLED)) return KILLED_READER;
   if (mayHideCrash(failure)) return HIDDEN_CRASH;
+  if (skippedRecovery(failure)) return SKIPPED_RECOVERY;
+  if (failure.stopExitCode === EXIT_CODE_LOST) return HIDDEN_CODE;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
   if (reason === "NeverReady" && exitCode === 0)
     return (stateSeconds?.starting ?? 0) < SLOW_START_SECONDS

@@ -107,6 +107,13 @@ test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, str
   ["an unknown stored reason", "Ready", server("Shutdown", withEndReason("constructor")), pod(), "Completed"],
   ["a deletion", "Allocated", server("Allocated", deleted), pod(), "Deleted"],
   ["a match whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(143), deleted), "Completed"],
+  [
+    "a script that hid its game's code after the match",
+    undefined,
+    server("Shutdown", { ...deleted, annotations: { "stadion.dev/match-end": "2026-01-01T00:00:00Z,uid,1" } }),
+    pod(exited(198), deleted),
+    "Completed",
+  ],
   ["a crash whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(139), deleted), "Crashed"],
 ])("classifies %s as $4", (_, before, after, pod, reason) => {
   expect(classifyEnding(before && server(before), after, { pod, node })).toBe(reason);

@@ -11,6 +11,8 @@ import { isControlledBy } from "#api/meta/object.ts";
 import { isLaunching, untestedParameters } from "../gameserver/launch.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { isDisconnected } from "../gameserver/sdk-streams.ts";
+import { storedEnd } from "../match/end-time.ts";
+import { END_CAUSE_ANNOTATION } from "../match/keys.ts";
 import { isInMatch, readMatch } from "../match/read.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 import { outcomeOf } from "./match-outcome.ts";
@@ -45,7 +47,10 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
   if (before) return shutdownReason(before, after);
   // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
   const exit = gameExit(after, pod);
-  return pod?.status?.reason || (exit && !isStop(exit))
+  // Any other lost exit code has made its server Unhealthy, which stores a cause.
+  const followsEnd =
+    exit?.exitCode === EXIT_CODE_LOST && storedEnd(after) && !after.metadata.annotations?.[END_CAUSE_ANNOTATION];
+  return pod?.status?.reason || (exit && !isStop(exit) && !followsEnd)
     ? (disruption(after, own) ?? failure(before, after, pod))
     : "Completed";
 }

@@ -24,12 +24,13 @@ export const NO_STOP: StopReport = { stopResult: "None" };
 export const stopOfRun = (run: number, server: GameServer): Stop =>
   revisedStop({ awaits: runOf(server) === run ? "container" : "run", run, limitMs: stopLimitMs(server) }, server);
 
-/** Adds what a later version of a reused server shows. Its Pod's exit may be that of a later run. */
+/** Adds what a later version of the server shows. Its Pod's exit may be that of a script, or of a later process. */
 export function revisedStop(stop: Stop, later: GameServer): Stop {
-  if (!("awaits" in stop) || stop.awaits !== "run") return stop;
+  if (!("awaits" in stop)) return stop;
   const [run, exitCode] = later.metadata.annotations?.[RUN_EXIT_ANNOTATION]?.split(",") ?? [];
   const isStored = Number(run) === stop.run;
   if (isStored && /^\d{1,3}$/.test(exitCode ?? "")) return stopResultOf({ exitCode: Number(exitCode) });
+  if (stop.awaits === "container") return stop;
   if (runOf(later) !== stop.run + 1) return UNKNOWN_STOP;
   if (isStored || hasFailedToStop(later)) return { ...stop, awaits: "container" };
   return later.status?.state === "Scheduled" || hasEnded(later) ? stop : UNKNOWN_STOP;

@@ -8,7 +8,7 @@ import { parseTime } from "#api/meta/time.ts";
 import { classifyEnding, hasEnded, type MatchEnd, type Surroundings } from "../endings/classify.ts";
 import { gameExit, previousExit } from "../endings/game-exit.ts";
 import { causeOf, type EndCause, isDisruption } from "../endings/match-outcome.ts";
-import { stopResultOf } from "../endings/stop-result.ts";
+import { hostExit, stopResultOf } from "../endings/stop-result.ts";
 import { hasFailedToStop, runOf } from "../gameserver/reuse.ts";
 import { type EndedMatch, endOf, goesOn, lastMatchOf, namesOf, type Query, uidByStart } from "./decide-match.ts";
 import { type Stop, UNKNOWN_STOP } from "./decide-stop.ts";
@@ -16,6 +16,7 @@ import { annotate } from "./edit.ts";
 import { storedEnd } from "./end-time.ts";
 import { END_CAUSE_ANNOTATION, MATCH_END_ANNOTATION } from "./keys.ts";
 import { isInMatch, readMatch } from "./read.ts";
+import { transition } from "./transition.ts";
 
 /** A write must not fail for its size. */
 const isFull = ({ metadata }: GameServer): boolean =>
@@ -52,7 +53,10 @@ export function withEndCause(stored: GameServer, next: GameServer, around: Surro
   if (isFull(next)) return next;
   const exit = gameExit(unhealthy, around.pod) ?? previousExit(unhealthy, around.pod);
   const cause = causeOf(classifyEnding(before, unhealthy, around), exit?.exitCode, unhealthy);
-  return annotate(next, { [END_CAUSE_ANNOTATION]: `${cause},${namesOf(before).matchUids[0]}` });
+  const explained = annotate(next, { [END_CAUSE_ANNOTATION]: `${cause},${namesOf(before).matchUids[0]}` });
+  // Without sidecar containers, the kubelet restarts the game, and soon forgets this exit.
+  const hasFinished = cause === "Completed" && around.pod && hostExit(around.pod, next.spec.container)?.exitCode === 0;
+  return hasFinished ? transition(explained, { type: "MarkRunExit", run: runOf(next), exitCode: 0 }) : explained;
 }
 
 /** Whether the server shows that its game ended the match with `Shutdown()` or `Ready()`. */

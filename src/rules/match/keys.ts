@@ -58,7 +58,7 @@ export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
 export const END_CAUSE_ANNOTATION = "stadion.dev/match-end-cause";
 /** `TIME,MATCH_UID[,RUN]`: when the server's last match ended, and the run whose process then stops, if one does. */
 export const MATCH_END_ANNOTATION = "stadion.dev/match-end";
-/** `RUN[,EXIT_CODE]`: how the process of a reused server's earlier run exited. Without a code, the container ends with its code. */
+/** `RUN[,EXIT_CODE]`: how a run's game exited, where the Pod's last status cannot show that. Without a code, that status shows it. */
 export const RUN_EXIT_ANNOTATION = "stadion.dev/run-exit";
 
 /** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */

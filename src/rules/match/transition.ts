@@ -9,6 +9,7 @@ import {
 } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { launchesOnAllocation } from "../gameserver/launch.ts";
@@ -154,6 +155,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
     case "Reset":
       return reset(server, event.now);
     case "MarkRunExit":
+      // A script's own code is reported later, and must not replace this one.
+      if (server.metadata.annotations?.[RUN_EXIT_ANNOTATION] === `${event.run},${EXIT_CODE_LOST}`) return server;
       return annotate(server, { [RUN_EXIT_ANNOTATION]: [event.run, event.exitCode ?? []].flat().join() });
     case "CloseWorld":
       return closeWorld(server);

@@ -1,5 +1,6 @@
 /** A game that is a child of this process, as in the wrapper, `stadion dev` and the portable keeper. */
 import type { ChildProcess } from "node:child_process";
+import type { StopWarning } from "#api/core/supervision.ts";
 import { processesWith, readStat } from "../proc-files.ts";
 import { exitCodeOf, sendSignal } from "../processes.ts";
 import type { SeenGame } from "./decide-guessed-stop.ts";
@@ -10,15 +11,13 @@ import { stopGame } from "./stop-game.ts";
 import type { StopOptions, StopRequest, StopVerdict } from "./stop-request.ts";
 
 interface ChildGameOptions
-  extends Pick<StopOptions, "clock" | "log" | "write" | "onStep" | "onBothSignalled">,
+  extends Pick<StopOptions, "clock" | "log" | "write" | "onStep" | "onWarning" | "hasMatchEnded">,
     Pick<StopRequest, "port" | "declaredPorts" | "target"> {
   /** A variable that only this game's processes have, and its value. */
   readonly marker: readonly [string, string];
 }
 
 export class ChildGame implements ProcessTree {
-  /** The steps of a stop with a target, for the end of the game's log. */
-  readonly steps: string[] = [];
   verdict: StopVerdict = {};
   readonly #child: ChildProcess;
   readonly #options: ChildGameOptions;
@@ -26,6 +25,8 @@ export class ChildGame implements ProcessTree {
   readonly #passed = new Map<NodeJS.Signals, boolean>();
   readonly #stops = new Map<NodeJS.Signals | "command", Promise<void>>();
   readonly #playing = new AbortController();
+  readonly #steps: string[] = [];
+  #showsSteps = false;
   #seen: SeenGame | undefined;
 
   constructor(child: ChildProcess, options: ChildGameOptions) {
@@ -39,6 +40,16 @@ export class ChildGame implements ProcessTree {
   readonly #onSeen = (seen: SeenGame): void => {
     this.#seen = seen;
   };
+
+  /** For the end of the game's log: the steps of a stop that has a target, or has skipped a script's steps. */
+  get steps(): readonly string[] {
+    return this.#showsSteps ? this.#steps : [];
+  }
+
+  /** The last known holder of the port, if there is no stop target. */
+  get seen(): SeenGame | undefined {
+    return this.#seen;
+  }
 
   first(): number | undefined {
     return this.exitCode() === undefined ? this.#child.pid : undefined;
@@ -63,14 +74,19 @@ export class ChildGame implements ProcessTree {
     this.#playing.abort();
     const { port, declaredPorts, target } = this.#options;
     const complete = { port, declaredPorts, target, signal, ...request };
+    if (complete.target) this.#showsSteps = true;
+    const onWarning = (warning: StopWarning): void => {
+      if (warning === "stepsSkipped") this.#showsSteps = true;
+      this.#options.onWarning?.(warning);
+    };
     const onStep = (line: string): void => {
-      if (complete.target) this.steps.push(line);
+      this.#steps.push(line);
       this.#options.onStep?.(line);
     };
     const onVerdict = (part: StopVerdict): void => {
       this.verdict = { ...this.verdict, ...part };
     };
-    const own = { tree: this, asked, seen: this.#seen, onSeen: this.#onSeen, onStep, onVerdict };
+    const own = { tree: this, asked, seen: this.#seen, onSeen: this.#onSeen, onStep, onVerdict, onWarning };
     this.#stops.set(kind, stopGame(complete, { ...this.#options, ...own }));
     return true;
   }

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decideDelivery, decideLateScripts, decideRound, describeGames, type Step } from "./decide-guessed-stop.ts";
-import type { Member } from "./decide-roles.ts";
+import { isBelowScript, type Member } from "./decide-roles.ts";
 
 /** Its ID is its position, from 1. The first is the command. */
 interface RecordedProcess
@@ -58,13 +58,16 @@ function describePlan({ processes, signal = "SIGTERM" }: Case): string[] {
   const members = processes.map(restore);
   const [all, exited] = [members.filter((one) => !one.hasExited), members.filter((one) => one.hasExited)];
   const earlier = members.filter((one) => !one.startsLate);
-  const seen = exited.length > 0 ? describeGames(exited, earlier, 0) : undefined;
+  const seen = exited.length > 0 ? describeGames(exited, { all: earlier, first: 1 }, 0) : undefined;
   const round = decideRound({ all, listeners: all.filter((one) => one.listens), first: 1 }, signal, true, seen);
   const late = seen ? decideLateScripts(round, seen) : [];
   if (late.length > 0) return each("leave", late);
   return round.games.flatMap((game) => {
     const { parent, sparesLaunchers, steps } = decideDelivery(game, round);
-    const facts = [...each("pauses", parent ? [parent] : []), ...namesOf({ sparesLaunchers })];
+    const facts = [
+      ...each("pauses", parent ? [parent] : []),
+      ...namesOf({ sparesLaunchers, noScript: !isBelowScript([game], all, 1) }),
+    ];
     return [[`game ${game.pid} by ${round.evidence}`, ...facts].join(", "), ...steps.map(describeStep)];
   });
 }

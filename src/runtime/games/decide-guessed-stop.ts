@@ -2,9 +2,9 @@
  * Plans the stop of a game that has no stop target, by guessing what its launchers do.
  * `runner/guess_plan.go` has the same rules, and `tests/game-table/` compares the two.
  */
+import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
 import {
   ancestorsOf,
-  canFinish,
   cannotRunTrap,
   canPause,
   commandOf,
@@ -14,6 +14,7 @@ import {
   handlesAnyStop,
   has,
   idlesForever,
+  isBelowScript,
   isDumbInit,
   isIdle,
   isInBackground,
@@ -27,15 +28,17 @@ import {
   mainAmong,
   mayKillAny,
   onlyCleansUp,
+  type Program,
   runsExitTrapEarly,
-  runsOnce,
   type Snapshot,
   sendsNoSignal,
   signalsGroup,
   sleepsBeyond,
   startsGroup,
+  uses,
   usesConsole,
 } from "./decide-roles.ts";
+import { canFinish, loopsAfterGame, recoversFrom } from "./decide-script.ts";
 
 /** A longer sleep after the game only keeps a script alive. A shorter one is a pause between two steps. */
 const MAX_PAUSE_MS = 10_000;
@@ -47,10 +50,16 @@ export interface SeenGame {
   readonly loggers: readonly string[];
   /** In the unit of a start time. */
   readonly aliveAt: number;
+  readonly isBelowScript?: boolean;
 }
 
-export function describeGames(games: readonly Member[], all: readonly Member[], aliveAt: number): SeenGame {
+export function describeGames(
+  games: readonly Member[],
+  { all, first }: Pick<Snapshot, "all" | "first">,
+  aliveAt: number,
+): SeenGame {
   return {
+    isBelowScript: isBelowScript(games, all, first),
     games: games.map(({ pid, startTime, name, args }) => ({ pid, startTime, name, args })),
     launchers: games.flatMap((each) => ancestorsOf(each, all)).map(entryOf),
     loggers: games.flatMap((each) => loggersOf(each, all)).map(entryOf),
@@ -60,6 +69,28 @@ export function describeGames(games: readonly Member[], all: readonly Member[], 
 
 const among = (all: readonly Member[], entries: readonly string[]): Member[] =>
   all.filter((each) => entries.includes(entryOf(each)));
+
+/** The games, and those of their launchers that still run. */
+export const programsOf = ({ games, launchers }: SeenGame, all: readonly Member[]): Program[] => [
+  ...games,
+  ...among(all, launchers),
+];
+
+/** A loop that sleeps might never get to the trap. */
+const canSpare = (shell: Member, child: Member, programs: readonly Program[]): boolean =>
+  runsExitTrapEarly(shell, child) &&
+  !(uses(shell, "while") && uses(shell, "sleep") && loopsAfterGame(shell, programs) !== "Nothing");
+
+/** The scripts that would take the game's exit for a crash, although its code is only that of the stop signal. */
+export const decideRecoveries = (
+  scripts: readonly Member[],
+  programs: readonly Program[],
+  signal: NodeJS.Signals,
+  exitCode: number | undefined,
+): Member[] =>
+  exitCode === 128 + STOP_SIGNALS[signal as StopSignal]
+    ? scripts.filter((each) => recoversFrom(exitCode, each, programs))
+    : [];
 
 /** Each round stops the processes that are most likely to have something to save. */
 export interface Round extends Snapshot {
@@ -89,9 +120,10 @@ export function decideRound(snapshot: Snapshot, signal: NodeJS.Signals, isFirst:
 export function decideLateScripts({ all, evidence, signal }: Round, seen: SeenGame): Member[] {
   const launchers = among(all, seen.launchers).filter((each) => !isRelay(each));
   const isLoading = all.some((each) => seen.games.some((game) => commandOf(game) === commandOf(each)));
+  const programs = programsOf(seen, all);
   const needsNoSignal = (each: Member): boolean =>
     each.ignores(signal) ||
-    (isPassive(each, signal) ? canFinish(each) : all.some((child) => runsExitTrapEarly(each, child)));
+    (isPassive(each, signal) ? canFinish(each, programs) : all.some((child) => canSpare(each, child, programs)));
   return evidence !== "Port" && !isLoading && launchers.every(needsNoSignal) ? launchers : [];
 }
 
@@ -119,10 +151,11 @@ export interface Trap {
 /**
  * What a launcher without a trap gets:
  * - `Finish`: no signal for as long as it runs further steps.
+ * - `FinishIfSaved`: the same if the game exits with 0, and otherwise SIGTERM after the game.
  * - `Spare`: no signal, so that its trap on EXIT runs after the game.
  * - `End`: the signal, before the game, so that a loop cannot start that again.
  */
-export type Step = Trap | { readonly action: "Finish" | "Spare" | "End"; readonly launcher: Member };
+export type Step = Trap | { readonly action: "Finish" | "FinishIfSaved" | "Spare" | "End"; readonly launcher: Member };
 
 /** How the signal reaches one game. */
 export interface Delivery {
@@ -139,11 +172,12 @@ export function decideDelivery(game: Member, round: Round): Delivery {
   const { all, games, first, signal, isFirst, evidence } = round;
   const launchers = launchersOf(game, all, first, signal);
   const ancestors = ancestorsOf(game, all);
+  const programs = [game, ...ancestors];
   const init = launchers.find(signalsGroup);
   const childOf = (launcher: Member): Member => launchers[launchers.indexOf(launcher) + 1] ?? game;
   const isKnown = isFirst && evidence === "Port";
   const isSpared = (each: Member): boolean =>
-    isKnown && signal === "SIGTERM" && handles(game, signal) && runsExitTrapEarly(each, childOf(each));
+    isKnown && signal === "SIGTERM" && handles(game, signal) && canSpare(each, childOf(each), programs);
   const survivor = launchers.find(
     (each) => !isRelay(each) && !isSpared(each) && (each.catches(signal) || !isPassive(each, signal)),
   );
@@ -162,15 +196,19 @@ export function decideDelivery(game: Member, round: Round): Delivery {
       (isOneGroup || path.length === 1) &&
       canPause(each, games, all),
   );
-  // With a paused parent, a loop cannot get ahead of the stop, and the exit code shows whether a guessed game has saved.
-  const mayFinish = (each: Member): boolean =>
-    ancestors.includes(each) &&
-    !each.ignores(signal) &&
-    ((isKnown && runsOnce(each)) || (isOnlyGame && parent !== undefined && canFinish(each)));
+  const withoutTrap = (each: Member): "Finish" | "FinishIfSaved" | "End" => {
+    if (!ancestors.includes(each) || each.ignores(signal)) return "End";
+    if (isKnown && loopsAfterGame(each, programs) !== "Restart") return "Finish";
+    // With a paused parent, a loop cannot get ahead of the stop, and the exit code shows whether the game has saved.
+    if (!isOnlyGame || parent === undefined) return "End";
+    // A program that never listened may be a step before the game.
+    if (canFinish(each, programs)) return isKnown ? "Finish" : "FinishIfSaved";
+    // Any other code would start the body of `until ./game`.
+    return uses(each, "until") && uses(each, "sleep") ? "FinishIfSaved" : "End";
+  };
   const steps = path.map((launcher): Step => {
     if (isSpared(launcher)) return { action: "Spare", launcher };
-    if (launcher !== init && isPassive(launcher, signal))
-      return { action: mayFinish(launcher) ? "Finish" : "End", launcher };
+    if (launcher !== init && isPassive(launcher, signal)) return { action: withoutTrap(launcher), launcher };
     const below =
       isKnown && isOneGroup && ancestors.includes(launcher) ? ancestors.slice(ancestors.indexOf(launcher)) : [];
     return describeTrap(

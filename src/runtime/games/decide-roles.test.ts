@@ -204,7 +204,7 @@ describe("scripts", () => {
         "a; nc -z host; nc -vz host",
       ],
       [
-        ...["a & wait", "trap stop TERM", "trap stop 15", "pkill game", "while a; do sleep 1; done"],
+        ...["a & wait", "trap stop TERM", "trap stop 15", "pkill game"],
         ...[
           "mcrcon save",
           "rcon-cli save",

@@ -123,7 +123,7 @@ export const isInBackground = (member: Member): boolean => member.ignores("SIGIN
 const KEYWORDS = ["if", "then", "else", "elif", "while", "until", "do", "!", "builtin", "command", "time", "trap"];
 
 /** Whether the shell's own script has the command. */
-const uses = ({ script = "" }: Member, command: string): boolean =>
+export const uses = ({ script = "" }: Member, command: string): boolean =>
   script.split(/[\n;&|(){}'"`]/).some((part) => {
     const words = part.trim().split(/\s+/);
     const end = words.findIndex((word) => !KEYWORDS.includes(word));
@@ -161,28 +161,21 @@ const mayTrap = (shell: Member, name: string, number: string): boolean =>
       return words.includes(name) || words.includes(`SIG${name}`) || (isTrap && words.includes(number));
     });
 
-const loopsAndSleeps = (shell: Member): boolean => uses(shell, "while") && uses(shell, "sleep");
-
-/** Whether a script ends by itself after its game. A loop over options or lines does not start the game again. */
-export function runsOnce(shell: Member): boolean {
-  const script = shell.script?.replace(/while (?:IFS=\S* )?(?:getopts|read) /g, "");
-  return script !== undefined && !["while", "until"].some((each) => uses({ ...shell, script }, each));
-}
-
-/** Whether a script can go on after its game without starting it again. A loop can be ended when it sleeps. */
-export const canFinish = (shell: Member): boolean => runsOnce(shell) || loopsAndSleeps(shell);
-
 /**
  * Whether bash would run its trap on EXIT at once, and can be left to run it after its child.
- * With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
+ * With that trap, bash catches every fatal signal.
  */
 export const runsExitTrapEarly = (shell: Member, child: Member): boolean =>
   shell.catches("SIGVTALRM") &&
   cannotRunTrap(shell, child) &&
   !mayTrap(shell, "TERM", "15") &&
   !mayKillAny(shell) &&
-  !usesConsole(shell) &&
-  !loopsAndSleeps(shell);
+  !usesConsole(shell);
+
+/** Whether SIGTERM ends the script. It may still run a trap on EXIT. */
+export const endsAtTerm = (shell: Member): boolean =>
+  !shell.ignores("SIGTERM") &&
+  (!shell.catches("SIGTERM") || (shell.catches("SIGVTALRM") && !mayTrap(shell, "TERM", "15")));
 
 /** Whether a script can be waiting for the Enter key. */
 export const mayPrompt = (member: Member): boolean => uses(member, "read");
@@ -283,6 +276,13 @@ export const scriptAboveConsole = (game: Member, all: readonly Member[]): Member
       !isInBackground(game) &&
       canPause(each, [game], all),
   );
+
+/** Whether the run's exit code comes from a script, and not from a game or another program. */
+export function isBelowScript(games: readonly Member[], all: readonly Member[], first: number | undefined): boolean {
+  const launchers = games.flatMap((each) => launchersOf(each, all, first, "SIGTERM"));
+  const outermost = launchers.find((each) => !isRelay(each));
+  return outermost !== undefined && isShell(outermost);
+}
 
 const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
   all.filter(({ parent }) => parent === member.pid).at(-1);

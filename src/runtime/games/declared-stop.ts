@@ -65,15 +65,19 @@ async function stopGamesThenLaunchers(roles: Roles, stop: Stopper, loops: readon
   await requestStop(games, roles, stop);
   for (const each of games) if (has(paused, each.parent)) stop.noteExit(each);
   if (hasCommand) for (const each of paused) stop.resume(each);
+  const end = (launcher: Member): void => {
+    stop.noteEnd(launcher, [...games, ...launchers]);
+    stop.terminate(launcher);
+  };
   // The innermost goes first, so that an init or su outlasts a script's backup.
   for (const each of [...launchers].reverse()) {
     if (loops.includes(each)) stop.steps.send(each, "SIGHUP");
-    if (!hasCommand && paused.includes(each)) stop.terminate(each);
+    if (!hasCommand && paused.includes(each)) end(each);
     else if (!hasCommand && !(await stop.exitSoon([each]))) {
       // The launcher may read the output of a game that it has just started.
       const now = await stop.snapshot(all);
       for (const game of addedTo(roles, now.listeners)) holdOutput(game, now.all, stop.options.clock, stop.options.log);
-      stop.terminate(each);
+      end(each);
     }
     if (!(await outlastLauncher(each, roles, stop))) break;
   }

@@ -40,7 +40,7 @@ export async function followGame({ tree, port, clock, signal, seen, onSeen }: Fo
       const listeners = all.some(hasSocket) ? await listenersAmong(all, port) : [];
       searchMs = Math.min(SEARCH_GROWTH * searchMs, MAX_SEARCH_MS);
       if (listeners.length === 0) return searchMs;
-      seen = describeGames(mainAmong(listeners, all), all, aliveAt);
+      seen = describeGames(mainAmong(listeners, all), { all, first }, aliveAt);
     }
     if (!signal.aborted) onSeen({ ...seen, aliveAt });
     return POLL_MS;

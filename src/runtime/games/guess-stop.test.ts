@@ -4,7 +4,7 @@
  * @module-tag linux
  */
 import { describe, expect, test } from "vitest";
-import type { StopRequest } from "./stop-request.ts";
+import { exitCodeAfter, type StopRequest, type StopVerdict } from "./stop-request.ts";
 import { startContainer } from "./testing/fake-container.ts";
 import type { Program } from "./testing/fake-machine.ts";
 import type { Files } from "./testing/fake-shell.ts";
@@ -76,6 +76,41 @@ describe("a script without a trap", () => {
       await (await startContainer(script)).stop({}, { onBypass: () => count++ });
       expect(count, script).toBe(expected);
     }
+  });
+});
+
+describe("a script's later steps", () => {
+  test.for([
+    ["while :; do ./game; ./upload 1; done", undefined, true],
+    ["while :; do ./game; sleep 1; ./upload 1; done", undefined, true],
+    ["./game\nsleep 300\n./upload 1", undefined, true],
+    ["trap 'rm pid' EXIT\n./game & wait\n./upload 1", undefined, true],
+    ["./game\n./upload 1", "Game", true],
+    ["./game\n./upload 1", undefined, false],
+    ["while :; do ./game; ./upload 1; sleep 1; done", undefined, false],
+    ["while :; do ./game; done", undefined, false],
+    ["./game | tee log\necho Ended", "Game", false],
+    ["trap 'echo Bye' TERM\n./game\n./upload 1", "Game", false],
+  ] as const)("%j with the target %s causes a warning: %s", async ([script, target, isSkipped]) => {
+    const { stop, steps } = await startContainer(script);
+    const warnings: string[] = [];
+    const timeline = await stop({ target }, { onWarning: (warning) => warnings.push(warning) });
+    expect(warnings.includes("stepsSkipped")).toBe(isSkipped);
+    expect(steps.some((line) => line.includes("skips"))).toBe(isSkipped);
+    expect(JSON.stringify(timeline).includes("upload finished")).toBe(!isSkipped && script.includes("upload"));
+  });
+
+  test.for([
+    [true, 0],
+    [false, 143],
+  ] as const)("if the match had ended (%s), a game and a script with 0 give the code %i", async ([hasEnded, code]) => {
+    const verdict: StopVerdict = {};
+    const options = {
+      hasMatchEnded: async () => hasEnded,
+      onVerdict: (part: StopVerdict) => Object.assign(verdict, part),
+    };
+    await (await startContainer("./game\n./upload 1")).stop({}, options);
+    expect(exitCodeAfter(0, verdict)).toBe(code);
   });
 });
 

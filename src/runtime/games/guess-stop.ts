@@ -5,10 +5,13 @@ import {
   type Delivery,
   decideDelivery,
   decideLateScripts,
+  decideRecoveries,
   decideRound,
   decideSleepers,
   describeGames,
+  programsOf,
   type Round,
+  type Step,
   type Trap,
 } from "./decide-guessed-stop.ts";
 import {
@@ -19,6 +22,7 @@ import {
   isRelay,
   isShell,
   type Member,
+  type Program,
   scriptAboveConsole,
   withoutWineserver,
 } from "./decide-roles.ts";
@@ -59,12 +63,20 @@ export async function guessStop(stop: Stopper): Promise<void> {
     // With a single process, there is no choice to explain.
     if (isFirst && all.length > 1) stop.steps.begin(all);
     // A predecessor has paused the parent of this game.
-    for (const each of isFirst && seen?.launchers.some((one) => stop.notes.has(`paused ${one}`)) ? seen.games : [])
-      stop.noteExit(each);
+    const isResumed = isFirst && seen?.launchers.some((one) => stop.notes.has(`paused ${one}`));
+    const [exitCode] = isResumed && seen ? seen.games.map((each) => stop.noteExit(each)) : [];
     const scripts = isFirst && seen && !stop.request.command?.length ? decideLateScripts(round, seen) : [];
     if (seen && scripts.length > 0) {
+      for (const each of decideRecoveries(scripts, programsOf(seen, all), signal, exitCode)) stop.skipRecovery(each);
       stop.wake(all, [], []);
-      await outlastLaunchers({ awaited: new Set(), spared: [], finishing: scripts, seen }, all, stop);
+      const launchers = {
+        awaited: new Set<Member>(),
+        spared: [],
+        finishing: scripts,
+        seen,
+        waitsUntil: deadlines.Maybe,
+      };
+      await outlastLaunchers(launchers, all, stop);
       [isGameOver, wasCommandLeft] = [true, has(scripts, round.first)];
       continue;
     }
@@ -82,6 +94,11 @@ export async function guessStop(stop: Stopper): Promise<void> {
   }
 }
 
+async function noteInterruption({ options: { onVerdict, hasMatchEnded } }: Stopper): Promise<void> {
+  onVerdict?.({ isInterrupted: true });
+  if (await hasMatchEnded?.()) onVerdict?.({ hadMatchEnded: true });
+}
+
 class RoundRun {
   readonly #round: Round;
   readonly #deadlines: Deadlines;
@@ -92,10 +109,10 @@ class RoundRun {
     this.#round = round;
     this.#deadlines = deadlines;
     this.#stop = stop;
-    const seen = describeGames(round.games, round.all, ticksSinceBoot());
+    const seen = describeGames(round.games, round, ticksSinceBoot());
     // A program that never listened may have been a step before the game.
     const endsAt = round.evidence === "Port" ? Infinity : deadlines.Maybe;
-    this.#launchers = { awaited: new Set(), spared: [], finishing: [], seen, endsAt };
+    this.#launchers = { awaited: new Set(), spared: [], finishing: [], seen, endsAt, waitsUntil: deadlines.Maybe };
   }
 
   async run(): Promise<Launchers> {
@@ -137,39 +154,44 @@ class RoundRun {
   async #deliver({ game, steps, parent, sparesLaunchers }: Delivery): Promise<void> {
     const [{ all, signal, isFirst, evidence }, stop] = [this.#round, this.#stop];
     if (evidence === "Port") holdOutput(game, all, stop.options.clock, stop.options.log);
-    if (steps[0]?.action === "Finish" && !sparesLaunchers) stop.options.onVerdict?.({ isInterrupted: true });
-    const [traps, deferred, finishing]: [Member[], Member[], Member[]] = [[], [], []];
+    const isInterrupted = steps[0]?.action.startsWith("Finish") && !sparesLaunchers;
+    const asking = isInterrupted ? noteInterruption(stop) : undefined;
+    const [traps, deferred]: [Member[], Member[]] = [[], []];
+    const left: Step[] = [];
     for (const step of steps) {
       const { action, launcher } = step;
       if (step.action === "Entrust") {
         traps.push(launcher);
         await this.#entrust(step, game);
-      } else if (action === "Spare") this.#launchers.spared.push(launcher);
-      else if (action === "Finish") finishing.push(launcher);
+      } else if (action !== "End") left.push(step);
       // Its exit would start the trap before the game has saved.
       else if (!sparesLaunchers && !traps.every(isGone)) deferred.push(launcher);
       else if (!sparesLaunchers) {
         if (launcher === parent) await stop.pause(parent);
-        this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
+        this.#end(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
       }
       if (isGone(game)) break;
       if (isFirst && isShell(launcher)) stop.options.onBypass?.();
     }
     if (isFirst && traps.some(isShell) && handles(game, signal) && !isGone(game)) stop.steps.warnOfBothSignalled();
-    await this.#signalGame(game, parent, finishing, deferred);
+    await this.#signalGame(game, parent, left, deferred);
+    await asking;
   }
 
-  /** The `deferred` launchers get their signal after the game's exit. */
-  async #signalGame(game: Member, parent: Member | undefined, finishing: Member[], deferred: Member[]): Promise<void> {
-    const [{ signal, evidence }, stop] = [this.#round, this.#stop];
+  /** The launchers of the steps that are `left` may go on after the game's exit. The `deferred` ones get their signal then. */
+  async #signalGame(game: Member, parent: Member | undefined, left: Step[], deferred: Member[]): Promise<void> {
+    const [{ signal }, stop] = [this.#round, this.#stop];
     if (parent && !isGone(game)) await stop.pause(parent);
     this.#ask(game, signal);
     if (!(await stop.exitSoon([game]))) this.#endSleepers(game, game);
     await stop.until(() => isGone(game));
     const exitCode = parent && stop.noteExit(game);
-    // A program that never listened, and has not stopped in good order, may have been a step before the game.
-    (evidence === "Port" || exitCode === 0 ? this.#launchers.finishing : deferred).push(...finishing);
-    for (const each of deferred) this.#ask(each, "SIGTERM");
+    for (const { action, launcher } of left)
+      if (action === "FinishIfSaved" && exitCode !== 0) deferred.push(launcher);
+      else this.#launchers[action === "Spare" ? "spared" : "finishing"].push(launcher);
+    const scripts = left.map(({ launcher }) => launcher).filter((each) => !deferred.includes(each));
+    for (const each of decideRecoveries(scripts, this.#programs, signal, exitCode)) stop.skipRecovery(each);
+    for (const each of deferred) this.#end(each, "SIGTERM");
     if (parent) stop.resume(parent);
   }
 
@@ -182,7 +204,7 @@ class RoundRun {
       game,
       wasAsked || hasGameHadIt ? [] : trap.probed,
       this.#round.all,
-      () => this.#ask(launcher, signal),
+      () => (signal === "SIGTERM" ? this.#end(launcher, signal) : this.#ask(launcher, signal)),
       stop,
     );
     if (reaction === "AskedGame") stop.notes.add(entryOf(game));
@@ -232,6 +254,15 @@ class RoundRun {
 
   #until(deadline: keyof Deadlines, isDone: () => boolean): Promise<boolean> {
     return this.#stop.until(isDone, this.#deadlines[deadline] - this.#stop.options.clock.monotonic());
+  }
+
+  get #programs(): Program[] {
+    return programsOf(this.#launchers.seen, this.#round.all);
+  }
+
+  #end(launcher: Member, signal: NodeJS.Signals): void {
+    if (this.#round.isFirst) this.#stop.noteEnd(launcher, this.#programs);
+    this.#ask(launcher, signal);
   }
 
   #ask(member: Member, signal: NodeJS.Signals): void {

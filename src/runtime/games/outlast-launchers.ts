@@ -1,16 +1,8 @@
 /** Lets launchers work after their game, in a stop without a target. `runner/outlast.go` takes the same steps. */
 import { readStat } from "../proc-files.ts";
-import { hasWork, type SeenGame } from "./decide-guessed-stop.ts";
-import {
-  commandOf,
-  has,
-  idlesForever,
-  isIdle,
-  isInBackground,
-  type Member,
-  mayPrompt,
-  runsOnce,
-} from "./decide-roles.ts";
+import { hasWork, programsOf, type SeenGame } from "./decide-guessed-stop.ts";
+import { commandOf, has, idlesForever, isIdle, isInBackground, type Member, mayPrompt } from "./decide-roles.ts";
+import { loopsAfterGame } from "./decide-script.ts";
 import { childrenOf, descendantsOf, isGone, programOf, readMember, runsAgain } from "./process-tree.ts";
 import { pollUntil, REACTION_MS } from "./stop-request.ts";
 import type { Stopper } from "./stopper.ts";
@@ -28,25 +20,37 @@ export interface Launchers {
   /** They get no signal for as long as they run further steps, or until `endsAt`. */
   readonly finishing: Member[];
   readonly endsAt?: number;
+  /** From then on, a loop that cannot contain the game is ended at its next sleep too, because it may never end by itself. */
+  readonly waitsUntil: number;
   readonly seen: SeenGame;
 }
 
 /** Resolves when they have exited, or when a game listens again. `all` has the processes at the start of the round. */
 export async function outlastLaunchers(launchers: Launchers, all: readonly Member[], stop: Stopper): Promise<void> {
-  const { spared, seen, endsAt = Infinity } = launchers;
+  const { spared, seen, waitsUntil, endsAt = Infinity } = launchers;
   const { clock } = stop.options;
   const awaited = [...launchers.awaited, ...spared].filter((each) => !isIdle(each));
   const finishing = [...new Set(launchers.finishing)];
   const unasked = [...spared, ...finishing];
   // The end of any other sleep could start a scheduled job.
   const sleeps = all.filter(({ name, parent }) => name === "sleep" && has(awaited, parent));
-  const loops = finishing.filter((each) => !runsOnce(each) && !each.ignores("SIGTERM"));
+  const programs = programsOf(seen, all);
+  const mortal = finishing.filter((each) => !each.ignores("SIGTERM"));
+  const [loops = [], waits = []] = ["Restart", "Wait"].map((kind) =>
+    mortal.filter((each) => loopsAfterGame(each, programs) === kind),
+  );
+  const isOverdue = (script: Member): boolean =>
+    clock.monotonic() >= (waits.includes(script) ? Math.min(waitsUntil, endsAt) : endsAt);
   const endScripts = (): void => {
-    for (const each of finishing) stop.ask(each, "SIGTERM");
+    for (const each of finishing) {
+      stop.noteEnd(each, programs, isOverdue(each) ? "Game" : "Pause");
+      stop.ask(each, "SIGTERM");
+    }
     awaited.push(...finishing.splice(0).filter((each) => !each.ignores("SIGTERM")));
   };
   const mustEnd = (script: Member): boolean =>
-    !isGone(script) && (startsOver(script, seen) || (loops.includes(script) && isAsleep(script, all)));
+    !isGone(script) &&
+    (startsOver(script, seen) || ((loops.includes(script) || isOverdue(script)) && isAsleep(script, all)));
   const haveExited = (): boolean => [...awaited, ...finishing].every(isGone);
   for (let idleChecks = 0; !haveExited();) {
     const maxPauseMs = finishing.length > 0 ? RESTART_POLL_MS : undefined;

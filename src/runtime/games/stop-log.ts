@@ -1,4 +1,5 @@
 /** Logs the signals and exits of a stop. `runner/stop_log.go` writes the same lines. */
+import type { StopWarning } from "#api/core/supervision.ts";
 import { attempt } from "#api/meta/attempt.ts";
 import type { Clock } from "../clock.ts";
 import { readStat } from "../proc-files.ts";
@@ -14,7 +15,7 @@ interface StopLogOptions {
   readonly tree: ProcessTree;
   readonly clock: Clock;
   readonly onStep?: ((line: string) => void) | undefined;
-  readonly onBothSignalled?: (() => void) | undefined;
+  readonly onWarning?: ((warning: StopWarning) => void) | undefined;
 }
 
 /** The name is quoted, because a process can set it to any text. */
@@ -29,6 +30,7 @@ export class StopLog {
   #first: number | undefined;
   #beganAt: number | undefined;
   #lines = 0;
+  #hasSkippedSteps = false;
   #cancelPoll: (() => void) | undefined;
 
   constructor(options: StopLogOptions, isQuiet = false) {
@@ -78,15 +80,25 @@ export class StopLog {
 
   note(text: string): void {
     if (this.#beganAt === undefined || this.#lines++ > MAX_LINES) return;
-    const seconds = (this.#options.clock.monotonic() - this.#beganAt) / 1000;
-    this.#options.onStep?.(
-      `stop +${seconds.toFixed(1)}s: ${this.#lines > MAX_LINES ? "further steps are not logged" : text}`,
-    );
+    this.#print(this.#lines > MAX_LINES ? "further steps are not logged" : text);
+  }
+
+  #print(text: string): void {
+    const seconds = (this.#options.clock.monotonic() - (this.#beganAt ?? 0)) / 1000;
+    this.#options.onStep?.(`stop +${seconds.toFixed(1)}s: ${text}`);
   }
 
   warnOfBothSignalled(): void {
     this.note("both a trap and its game were signalled");
-    if (!this.#isQuiet) this.#options.onBothSignalled?.();
+    if (!this.#isQuiet) this.#options.onWarning?.("bothSignalled");
+  }
+
+  /** Acts once, also beyond the limit of lines. */
+  warnOfSkippedSteps(script: Member, steps = "its steps after the game"): void {
+    if (this.#beganAt === undefined || this.#hasSkippedSteps) return;
+    this.#hasSkippedSteps = true;
+    this.#print(`ending ${labelOf(script)}, which skips ${steps}`);
+    this.#options.onWarning?.("stepsSkipped");
   }
 
   end(): void {

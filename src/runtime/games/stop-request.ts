@@ -1,5 +1,6 @@
 /** A request to stop a game, and what a supervisor provides for it. */
-import type { StopTarget } from "#api/core/supervision.ts";
+import { RECOVERY_SKIPPED } from "#api/core/container-exit.ts";
+import type { StopTarget, StopWarning } from "#api/core/supervision.ts";
 import type { Clock } from "../clock.ts";
 import type { SeenGame } from "./decide-guessed-stop.ts";
 import type { ProcessTree } from "./process-tree.ts";
@@ -39,8 +40,9 @@ export interface StopOptions {
   readonly onVerdict?: ((verdict: StopVerdict) => void) | undefined;
   /** Called if the game gets its signal only because this function goes past a script. */
   readonly onBypass?: (() => void) | undefined;
-  /** Called if a script's trap and its game both get the signal. */
-  readonly onBothSignalled?: (() => void) | undefined;
+  readonly onWarning?: ((warning: StopWarning) => void) | undefined;
+  /** False if the stop has come from outside, or if that cannot be told soon. Never rejects. */
+  readonly hasMatchEnded?: (() => Promise<boolean>) | undefined;
 }
 
 /** What a stop knows, and a script's exit code would hide. */
@@ -51,12 +53,28 @@ export interface StopVerdict {
   readonly failedWith?: number;
   /** The stop has gone past the command to a running game, so a normal exit does not mean that the match was complete. */
   readonly isInterrupted?: true;
+  /** The match was over when the stop began, so the stop has interrupted nothing. */
+  readonly hadMatchEnded?: true;
+  /** The game's own exit code, if it was seen. */
+  readonly gameCode?: number;
+  /** A script was ended, because it would have taken the stop for a crash. */
+  readonly isRecoverySkipped?: true;
 }
 
 const TERMINATED = 143;
 
-export const exitCodeAfter = (exitCode: number, { killedWith, failedWith, isInterrupted }: StopVerdict): number =>
-  killedWith ?? (exitCode === TERMINATED || (exitCode === 0 && isInterrupted) ? (failedWith ?? TERMINATED) : exitCode);
+export function exitCodeAfter(exitCode: number, verdict: StopVerdict): number {
+  const { killedWith, failedWith, isInterrupted, hadMatchEnded, gameCode, isRecoverySkipped } = verdict;
+  if (isRecoverySkipped) return RECOVERY_SKIPPED;
+  const isInDoubt = exitCode === 0 && isInterrupted && !(hadMatchEnded && gameCode === 0);
+  return killedWith ?? (exitCode === TERMINATED || isInDoubt ? (failedWith ?? TERMINATED) : exitCode);
+}
+
+/** Whether a script's exit code stands in for its game's. `sightings` are of the game, while it ran without a stop target. */
+export const isGameCodeUnseen = (
+  { gameCode }: StopVerdict,
+  ...sightings: readonly (Pick<SeenGame, "isBelowScript"> | undefined)[]
+): boolean => gameCode === undefined && sightings.some((each) => each?.isBelowScript);
 
 /** Kubernetes' default. */
 export const ASSUMED_GRACE_MS = 30_000;

@@ -2,7 +2,8 @@
 import { failedStop } from "#api/core/container-exit.ts";
 import { isSuspended, readStat } from "../proc-files.ts";
 import { sendSignal } from "../processes.ts";
-import { ancestorsOf, entryOf, type Member, type Snapshot } from "./decide-roles.ts";
+import { ancestorsOf, endsAtTerm, entryOf, isShell, type Member, type Program, type Snapshot } from "./decide-roles.ts";
+import { hasStepsAfter } from "./decide-script.ts";
 import { isGone, takeSnapshot } from "./process-tree.ts";
 import { StopLog } from "./stop-log.ts";
 import { pollUntil, REACTION_MS, type StopOptions, type StopRequest } from "./stop-request.ts";
@@ -49,6 +50,19 @@ export class Stopper {
     if (!this.steps.send(member, signal) && !isGone(member))
       this.options.log(`cannot send ${signal} to ${member.name}: it belongs to another user`);
     this.notes.add(entryOf(member));
+  }
+
+  /** Call before a launcher of the `programs` gets a signal that it cannot handle. `point` is how far it has got. */
+  noteEnd(launcher: Member, programs: readonly Program[], point: "Game" | "Pause" = "Game"): void {
+    if (isShell(launcher) && endsAtTerm(launcher) && !isGone(launcher) && hasStepsAfter(point, launcher, programs))
+      this.steps.warnOfSkippedSteps(launcher);
+  }
+
+  /** Ends a script before it takes the stop for a crash. That makes the stop a failed one. */
+  skipRecovery(script: Member): void {
+    this.options.onVerdict?.({ isRecoverySkipped: true });
+    this.steps.warnOfSkippedSteps(script, "its crash recovery and later steps");
+    this.ask(script, "SIGTERM");
   }
 
   /** Sends SIGTERM, and ends a pause. */
@@ -107,10 +121,11 @@ export class Stopper {
     wakeGames();
   }
 
-  /** Reports a game that was killed. Returns the exit code, which is known only while the game's parent is paused. */
+  /** Reports and returns the exit code, which is known only while the game's parent is paused. */
   noteExit(game: Pick<Member, "pid" | "startTime">): number | undefined {
     const stat = readStat(game.pid);
     const exitCode = stat?.startTime === game.startTime ? stat.exitCode : undefined;
+    if (exitCode !== undefined) this.options.onVerdict?.({ gameCode: exitCode });
     if (exitCode && failedStop({ exitCode }))
       this.options.onVerdict?.(isSignalCode(exitCode) ? { killedWith: exitCode } : { failedWith: exitCode });
     return exitCode;

@@ -6,6 +6,7 @@ import { holdsAny } from "../socket-owner.ts";
 import {
   ancestorsOf,
   idlesForever,
+  isBelowScript,
   isIdle,
   isRelay,
   isShell,
@@ -37,6 +38,7 @@ export interface Sighting {
   readonly games: readonly ProcessIdentity[];
   /** What they listened on, such as `UDP/7000`. */
   readonly ports?: readonly string[];
+  readonly isBelowScript?: boolean;
   readonly launchers?: readonly number[];
   readonly loggers?: readonly number[];
   /** Those that neither started the game nor read its output, and so do nothing about its exit. */
@@ -79,6 +81,7 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
       if (await holdsAny(each.pid, [socket.inode])) ports.add(socket.port);
   return {
     ports: [...ports],
+    isBelowScript: isBelowScript(games, all, pid),
     launchers: launchers.map(({ pid }) => pid),
     loggers: loggers.map(({ pid }) => pid),
     games: games.map(({ pid, startTime }) => ({ pid, startTime })),

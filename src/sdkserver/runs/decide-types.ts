@@ -23,7 +23,7 @@
  *     Exited          keeps the container alive, and reports NoProcess from then on
  *     Listens         stops reporting the game's ports
  *     GameExited      lets the launcher, such as a script, finish its work after the game's exit
- *     bothSignalled   ignores the order, because this report only causes a warning
+ *     a StopWarning   ignores the order, because this report only causes a warning
  */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

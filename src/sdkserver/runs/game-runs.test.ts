@@ -2,10 +2,10 @@ import { getEventListeners } from "node:events";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { BOTH_SIGNALLED } from "#api/core/supervision.ts";
+import { BOTH_SIGNALLED, STEPS_SKIPPED } from "#api/core/supervision.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { LAST_RUN_ANNOTATION, RUN_EXIT_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { trimGameServer } from "../game-server-source.ts";
@@ -79,6 +79,9 @@ test.each([
 test.each([
   [{ stopStep: "SIGTERM" }, 2, "hold", []],
   [{ bothSignalled: true }, 2, "hold", [BOTH_SIGNALLED]],
+  [{ stepsSkipped: true }, 2, "hold", [STEPS_SKIPPED]],
+  [{ hasEnded: true }, 2, "hold", []],
+  [{ codeUnseen: true }, 2, "hold", []],
   [{ mayRestart: true }, 2, "hold", []],
   [{ mayRestart: true }, 1, "exit", []],
 ] as const)("the report %j with maxMatches %i gets %s, and the match goes on", async (report, max, order, warnings) => {
@@ -87,6 +90,21 @@ test.each([
   await server.pass();
   const reasons = server.recorder.events.filter(({ type }) => type === "Warning").map(({ reason }) => reason);
   expect([server.stored.status?.state, reasons]).toEqual(["Allocated", warnings]);
+});
+
+test("a hidden exit code is stored during a match, and left to the run's own code after it", async () => {
+  const [running, ended] = [await inMatch(), await inMatch()];
+  ended.endMatch();
+  await ended.pass();
+  const ask = (server: typeof running) =>
+    Promise.all([{ hasEnded: true }, { codeUnseen: true }].map((report) => server.report({ run: 1, ...report })));
+  expect([await ask(running), await ask(ended)]).toEqual([
+    ["hold", "hold"],
+    ["stop", "stop"],
+  ]);
+  await running.pass();
+  const exits = [running, ended].map(({ stored }) => stored.metadata.annotations?.[RUN_EXIT_ANNOTATION]);
+  expect(exits).toEqual(["1,198", undefined]);
 });
 
 test("orders follow the Pod's own GameServer, although the cache first showed an earlier one of its name", async () => {

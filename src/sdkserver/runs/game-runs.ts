@@ -6,6 +6,7 @@
  */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
@@ -14,6 +15,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
 import { FAILED_STOP, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
+import { lastMatchOf } from "#rules/match/decide-match.ts";
 import { BOUNDARY_MESSAGE, type Boundary, boundaryBetween } from "#rules/match/log-boundary.ts";
 import { transition } from "#rules/match/transition.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
@@ -139,7 +141,8 @@ export class GameRuns {
     if (report.mayRestart) return mayRestart(this.#stored.current, report.run) ? "hold" : "exit";
     this.#exits.onReport(report);
     if (this.#state.phase === "Preparing" || this.#isStopped) return "wait";
-    if (report.bothSignalled) {
+    if (report.hasEnded || report.codeUnseen) return this.#answerAboutEnd(report, signal);
+    if (report.bothSignalled || report.stepsSkipped) {
       this.#warnings.onReport(report, this.#state, await this.#session.read(signal));
       return "hold";
     }
@@ -148,6 +151,17 @@ export class GameRuns {
     const server = await this.#session.read(signal);
     this.#warnings.onReport(report, this.#state, server);
     return this.#handle(eventOf(report), view, signal);
+  }
+
+  /**
+   * Returns `stop` if the match has ended. The process's exit code can then show that the game's own was not seen. Any earlier,
+   * that code would change the outcome, so the server has to show it.
+   */
+  async #answerAboutEnd({ codeUnseen }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+    const server = await this.#session.read(signal);
+    if (codeUnseen && !lastMatchOf(server) && !this.#view.isOver) return "hold";
+    if (isBeingDeleted(server)) return "stop";
+    return !codeUnseen || (await this.#exits.storeUnseen(server, this.run)) ? "hold" : "wait";
   }
 
   /**

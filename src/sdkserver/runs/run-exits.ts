@@ -1,5 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { RunReport } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
@@ -48,13 +49,25 @@ export class RunExits {
     // No process starts on a server that has ended, so one that is still stopping is the container's last.
     const exit = this.before(run + 1) ?? (running === run ? { run } : undefined);
     const marked = exit ? transition(server, { type: "MarkRunExit", ...exit }) : server;
-    if (marked === server) return;
+    if (marked !== server) this.#lastWrite = this.#write(server, marked);
+  }
+
+  /** Stores that a script has hidden the exit code of the run's game. Resolves with whether that has worked. */
+  storeUnseen(server: GameServer, run: number): Promise<boolean> {
+    return this.#write(server, transition(server, { type: "MarkRunExit", run, exitCode: EXIT_CODE_LOST }));
+  }
+
+  async #write(server: GameServer, marked: GameServer): Promise<boolean> {
     const { namespace, name, writer, log } = this.#options;
     const guard = { op: "test", path: "/metadata/uid", value: server.metadata.uid ?? "" } as const;
     const changes = diffJson(server as unknown as JsonValue, marked as unknown as JsonValue);
-    this.#lastWrite = writer
-      .patch(GAMESERVERS, namespace, name, { type: "json", operations: [guard, ...changes] })
-      .catch((error: unknown) => log.warn({ error }, "cannot store how the last run exited"));
+    try {
+      await writer.patch(GAMESERVERS, namespace, name, { type: "json", operations: [guard, ...changes] });
+      return true;
+    } catch (error) {
+      log.warn({ error }, "cannot store how the last run exited");
+      return false;
+    }
   }
 
   /** Waits at most `ms` for that write. */

@@ -7,6 +7,7 @@ import {
   LATE_INITIAL_VALUE,
   REPEATED_READY,
   type RunReport,
+  STEPS_SKIPPED,
   STOP_WARNINGS,
   TEST_RUN_KILLED,
 } from "#api/core/supervision.ts";
@@ -45,11 +46,12 @@ export class RunWarnings {
 
   /** Takes a runner's report. `server` is the version that its run sees. */
   onReport(
-    { bothSignalled, loopback, gameExited, exitCode = 0 }: RunReport,
+    { bothSignalled, stepsSkipped, loopback, gameExited, exitCode = 0 }: RunReport,
     state: RunState,
     server: GameServer,
   ): void {
     if (bothSignalled) this.#warnOnce(BOTH_SIGNALLED, STOP_WARNINGS[BOTH_SIGNALLED]);
+    if (stepsSkipped) this.#warnOnce(STEPS_SKIPPED, STOP_WARNINGS[STEPS_SKIPPED]);
     // This is not an error, because a proxy in the Pod may forward to the game.
     if (loopback?.length)
       this.#warnOnce(
@@ -91,6 +93,7 @@ export class RunWarnings {
   endRun(): void {
     this.#late.endRun();
     this.#warned.delete(GAME_EXITED);
+    this.#warned.delete(STEPS_SKIPPED);
     this.#readyCalls = 0;
     this.#exit = undefined;
   }

@@ -221,7 +221,5 @@ test.for([
     EXIT: { outcome: "Completed", endReason, endCause: "Completed" },
     CRASH: { outcome: "Failed", endReason: "Unhealthy", endCause: "Crashed", stopResult: "None" },
   });
-  const { stopResult } = await client.waitForStop(ends.get("EXIT") as EndedMatch);
-  // Without them, the kubelet restarts the game, and the Pod's last status may lack the first exit.
-  expect(hasSidecars ? ["Clean"] : ["Clean", "Unknown"]).toContain(stopResult);
+  expect(await client.waitForStop(ends.get("EXIT") as EndedMatch)).toMatchObject({ stopResult: "Clean" });
 });

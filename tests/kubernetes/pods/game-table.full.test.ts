@@ -4,6 +4,7 @@ import { FREECIV, MINETEST, playDebianGames, uploadBelowLaunchers } from "#tests
 import { allocate, applyFleet, inCluster, stadionOn } from "#tests/game-table/in-cluster.ts";
 import { playLostExitCodes } from "#tests/game-table/lost-exit-code.ts";
 import { runTable, writeFiles } from "#tests/game-table/run-table.ts";
+import { playScriptStops } from "#tests/game-table/script-stops.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { loadScriptGames, scriptGames } from "../pod-cluster/script-games.ts";
@@ -23,6 +24,7 @@ describe("Debian's games", () => {
   playDebianGames(options);
   uploadBelowLaunchers(options);
 });
+describe("a stop below a script", () => playScriptStops(options, ["/usr/local/bin/node", "/app/wrap.mjs"]));
 describe("a lost exit code", () => playLostExitCodes(options, ["/usr/local/bin/node", "/app/wrap.mjs"]));
 describe("a Pod", () => runTable("Pod", inCluster(options)));
 

@@ -114,7 +114,7 @@ class Match(Server):
     stop_failure: str = ""
     """With the result "Failed": "Crashed" or "Killed"."""
     stop_exit_code: int = 0
-    """The game's exit code, with "Failed", or with "Unknown" if it is that of a stop signal."""
+    """The run's exit code, with "Failed" or "Unknown", if it was seen."""
     ended_at_exact: bool = False
     """If false, `ended_at` is only when the end was noticed."""
 

@@ -1,6 +1,7 @@
 /** An ended match has the time of its end and the result of its stop, also at replicas that did not see every change. */
 import { expect, test } from "vitest";
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
+import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -12,14 +13,15 @@ import { type MatchEvent, transition } from "#rules/match/transition.ts";
 import { changeObject } from "#tests/controller-harness/changes.ts";
 import { containerOf } from "#tests/controller-harness/gameserver-rig.ts";
 import { type MatchName, openMatchEnds } from "#tests/controller-harness/match-ends.ts";
+import type { WorldOptions } from "#tests/controller-harness/world.ts";
 
 const DAY_MS = 86_400_000;
 const REUSE = { reuse: { maxMatches: 9 } };
 const READY = { type: "End", state: "RequestReady" } as const;
 const KILLED = { outcome: "Completed", stopResult: "Failed", stopFailure: "Killed", stopExitCode: 137 };
 
-async function open(spec = {}) {
-  const ends = await openMatchEnds(spec);
+async function open(spec = {}, options?: WorldOptions) {
+  const ends = await openMatchEnds(spec, options);
   const { client, clock, world } = ends;
   return {
     ...ends,
@@ -150,6 +152,38 @@ test.each<[string, MatchEvent[], string]>([
   await world.pass(5000);
   expect(await get(match)).toMatchObject({ outcome: "Completed", stopResult });
 });
+
+test("a stop is clean although the Pod's last status has only the exit of a restarted game", async () => {
+  const { allocate, replica, exit, world, client } = await open(
+    {},
+    { gates: { ...featureGates(), SidecarContainers: false } },
+  );
+  const match = await allocate();
+  const { get } = await replica();
+  await exit(match, 0);
+  await world.nodes.setStatus(await client.get(PODS, "default", match.gameServerName), {
+    phase: "Failed",
+    containerStatuses: [containerOf({ terminated: { exitCode: 143 } }, "docker://2")],
+  });
+  await world.pass(10_000);
+  expect(await get(match)).toMatchObject({ outcome: "Completed", endReason: "Unhealthy", stopResult: "Clean" });
+});
+
+test.each([{}, REUSE])(
+  "a script's code 0 does not replace the mark that it has hidden its game's: %j",
+  async (spec) => {
+    const { allocate, replica, write, stop } = await open(spec);
+    const match = await allocate();
+    await write(match, [{ type: "MarkRunExit", run: 1, exitCode: 198 }]);
+    const watching = await replica();
+    await watching.call("endMatch", match);
+    await write(match, [{ type: "MarkRunExit", run: 1, exitCode: 0 }]);
+    const restarted = await replica();
+    if (spec !== REUSE) await stop(match, 0);
+    for (const { get } of [watching, restarted])
+      expect(await get(match)).toMatchObject({ outcome: "Completed", stopResult: "Unknown", stopExitCode: 198 });
+  },
+);
 
 test.each([-DAY_MS, DAY_MS])("a writer's clock that is off by %i ms changes only the time", async (offsetMs) => {
   const { allocate, replica, write, clock, world } = await open();

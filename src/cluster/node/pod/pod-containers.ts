@@ -17,7 +17,7 @@ import type { PodEvents } from "./pod-events.ts";
 import type { PodAddresses } from "./pod-status.ts";
 import { type ProbeTarget, runHook } from "./probe-attempt.ts";
 import { inLaterRun, type ProbeResult, startProbes } from "./probes.ts";
-import { awaitLaunch, type Supervision, supervise } from "./supervise.ts";
+import { awaitLaunch, contactOf, type Supervision, supervise } from "./supervise.ts";
 
 export interface PodContainersOptions {
   /** Runs every container that has no handler of its own. */
@@ -301,7 +301,10 @@ export class PodContainers {
     };
     if ("start" in live) return awaitLaunch(live, supervision);
     if (isSupervised(pod(), name)) return supervise(live, supervision);
-    if (supervision.gamePort) live.followGame?.(supervision.gamePort);
+    if (supervision.gamePort) {
+      live.setContact?.(contactOf(supervision, this.#detaching.signal));
+      live.followGame?.(supervision.gamePort);
+    }
     return live;
   }
 

@@ -3,10 +3,12 @@
  *
  *     [idle ─► Launch] ─► the process ─► [stop] ─► its exit ─► start or hold: the next run; exit: the container ends
  */
+import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import type { ContainerPort } from "#api/core/pod.ts";
 import type { ReportRun, RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ContainerEnd, IdleContainer, LiveContainer } from "../container-runtime.ts";
+import type { RunContact } from "../process/process-host.ts";
 
 export interface Supervision {
   /** Counted from 1. A `Launch` gives its own number. */
@@ -29,6 +31,8 @@ export interface Supervision {
 const DECISION_MS = 60_000;
 /** How long a signal that ends the container can be held back. */
 const ANNOUNCE_MS = 500;
+/** How long the handler has to say whether the match has ended. */
+const ANSWER_MS = 2000;
 const FIRST_PAUSE_MS = 5;
 const MAX_PAUSE_MS = 1000;
 
@@ -62,6 +66,30 @@ export function awaitLaunch(idle: IdleContainer, supervision: Supervision): Live
   };
 }
 
+/** How the processes of a run reach the handler, until `exited` aborts. */
+export function contactOf({ run, handler, clock }: Supervision, exited: AbortSignal): RunContact {
+  const tell = async (report: RunReport): Promise<RunOrder> =>
+    (await handler()?.({ run, ...report }, exited).catch(() => undefined)) ?? "wait";
+  return {
+    reportGameExit: () => tell({ gameExited: true }).then((order) => (order === "wait" ? undefined : order === "hold")),
+    onWarning: (warning) => void tell({ [warning]: true }),
+    hasMatchEnded: () =>
+      new Promise((resolve) => {
+        const cancel = clock.after(ANSWER_MS, () => resolve(false));
+        void tell({ hasEnded: true })
+          .then((order) => resolve(order === "stop"))
+          .finally(cancel);
+      }),
+  };
+}
+
+/** A container that is being stopped waits only briefly for the order. */
+async function reportUnseenCode(run: number, halted: AbortSignal, contact: Contact): Promise<RunOrder | undefined> {
+  const late = new AbortController();
+  const cancel = contact.clock.after(ANSWER_MS, () => late.abort());
+  return orderFor({ run, codeUnseen: true }, halted.aborted ? late.signal : halted, contact).finally(cancel);
+}
+
 /** The container counts as running until the handler has decided. One that the agent stops does not start again. */
 export function supervise(live: LiveContainer, supervision: Supervision): LiveContainer {
   const { ports = [], clock } = supervision;
@@ -70,14 +98,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
   const gamePort = ports.find(({ containerPort }) => containerPort === port)?.hostPort || port || supervision.gamePort;
   const declaredPorts = ports.map(({ hostPort, containerPort }) => hostPort || containerPort);
   const [stopping, exited, halted] = [new AbortController(), new AbortController(), new AbortController()];
-  const tell = async (report: RunReport): Promise<RunOrder> =>
-    (await supervision
-      .handler()?.({ run, ...report }, exited.signal)
-      .catch(() => undefined)) ?? "wait";
-  live.setContact?.({
-    reportGameExit: () => tell({ gameExited: true }).then((order) => (order === "wait" ? undefined : order === "hold")),
-    onBothSignalled: () => void tell({ bothSignalled: true }),
-  });
+  live.setContact?.(contactOf({ ...supervision, run }, exited.signal));
   if (gamePort) live.followGame?.(gamePort);
   // Many games take a second signal as an order to quit without saving.
   const stop = (): void => {
@@ -93,11 +114,13 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     stop();
     cancelKill = clock.after(graceMs, () => live.kill());
   });
-  const decide = async (end: ContainerEnd): Promise<ContainerEnd> => {
+  const decide = async ({ isCodeUnseen, ...own }: ContainerEnd): Promise<ContainerEnd> => {
     exited.abort();
     cancelKill();
     await live.killStrays?.();
     const cancel = clock.after(DECISION_MS, () => halted.abort());
+    const isLost = isCodeUnseen && (await reportUnseenCode(run, halted.signal, supervision)) === "stop";
+    const end = isLost ? { ...own, exitCode: EXIT_CODE_LOST, reason: "Error" } : own;
     const order = await orderFor({ run, exitCode: end.exitCode }, halted.signal, supervision);
     cancel();
     return order === "start" || order === "hold"

@@ -1,10 +1,10 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
-import type { StopTarget } from "#api/core/supervision.ts";
+import { READER_KILLED, type StopTarget, type StopWarning } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
 import { followGame } from "#runtime/games/follow-game.ts";
-import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
+import { childrenOf, isGone, membersOf, type ProcessTree } from "#runtime/games/process-tree.ts";
 import { stopGame } from "#runtime/games/stop-game.ts";
 import {
   exitCodeAfter,
@@ -27,12 +27,13 @@ import { writeToPipe } from "#runtime/write-to-pipe.ts";
 import {
   gameFileOf,
   type HostProcess,
+  logFileOf,
   notesFileOf,
   type ProcessEnd,
   type RunContact,
   stdinFileOf,
 } from "./process-host.ts";
-import { addNote, logStopSteps, logToRun, noteGame, type RunNote, readNotes } from "./run-files.ts";
+import { addNote, logStopSteps, logToRun, noteGame, type RunNote, readNotes, verdictIn } from "./run-files.ts";
 import { RunInput } from "./run-input.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
@@ -45,6 +46,7 @@ const HOLD_TRAP = "trap stadion_hold=yes ALRM";
  * The keeper traps signals instead of ignoring them, so that the child gets the default handlers. The subshell keeps the
  * keeper's own messages, such as "Terminated", out of the log. When a held command exits, the keeper suspends itself until
  * the agent has stopped the rest. A script's `kill 0` reaches the keeper too, and has destroyed the exit code of a game that is gone.
+ * The keeper has the output pipe open, so a reader that is gone by then was killed.
  * The exit file is overwritten in place, which needs no new space. If that fails, the keeper exits with the child's code.
  */
 export const KEEPER = `trap : HUP INT QUIT USR1 USR2
@@ -56,6 +58,8 @@ exec 3>&2 2>/dev/null
 s=$?
 [ $s = 143 ] && [ "$stadion_term" ] && [ ! "$stadion_hold" ] && read -r game <"${gameFileOf(`$${RUN_VARIABLE}`)}" &&
   [ ! -e /proc/$game ] && s=${EXIT_CODE_LOST}
+[ $s != 0 ] && read -r note <"${notesFileOf(`$${RUN_VARIABLE}`)}" && reader=\${note#'{"reader":{"pid":'} &&
+  [ "$reader" != "$note" ] && ! kill -0 -\${reader%%,*} && printf '\\n%s\\n' '${READER_KILLED}' >>"${logFileOf(`$${RUN_VARIABLE}`)}"
 [ "$stadion_hold" ] && { echo '{"exitCode":'$s'}' >>"${notesFileOf(`$${RUN_VARIABLE}`)}"; kill -STOP $$; }
 echo $s 1<>"$${RUN_VARIABLE}.exit" && kill -KILL 0
 exit $s`;
@@ -63,6 +67,9 @@ exit $s`;
 /** After this time, the command is assumed to have started. */
 const START_MS = 5000;
 const RETRY_MS = 500;
+/** For the scripts and helpers of a game that has exited while the agent was down or frozen. */
+const CATCH_UP_MS = 5000;
+const LATE_MS = 2000;
 const KILLED = 137;
 /** Assumed for a held keeper that could not note its command's exit code. */
 const TERMINATED = 143;
@@ -93,7 +100,11 @@ export class RunProcess implements HostProcess {
   #contact: RunContact | undefined;
   #seen: SeenGame | undefined;
   #verdict: StopVerdict = {};
-  #hasTarget = false;
+  #showsSteps = false;
+  /** When this agent last had time for the stop. */
+  #attendedAt: number | undefined;
+  #catchesUpUntil = -Infinity;
+  #isKillDue = false;
   #wasKilled = false;
   #isLost = false;
   #isWatched = false;
@@ -114,7 +125,7 @@ export class RunProcess implements HostProcess {
     };
     this.ended = ended.then((end) => {
       this.#playing.abort();
-      if (this.#hasTarget || this.#wasKilled) logStopSteps(runFile, this.#steps);
+      if (this.#showsSteps || this.#wasKilled) logStopSteps(runFile, this.#steps);
       if (this.#isLost) return { exitCode: GAME_LOST_CODE, finishedAt: clock.now() };
       if (end) return { ...end, exitCode: exitCodeAfter(end.exitCode, this.#verdict) };
       // A keeper that was killed has written no exit file.
@@ -125,8 +136,9 @@ export class RunProcess implements HostProcess {
   /** Carries on with what an earlier agent had begun. */
   resume(): void {
     this.#seen = readNotes(this.runFile).findLast(({ seen }) => seen)?.seen;
-    this.#verdict = Object.assign({}, ...readNotes(this.runFile).map(({ verdict }) => verdict));
+    this.#verdict = verdictIn(readNotes(this.runFile));
     const [stop, watch] = [this.#noted("stop"), this.#noted("watch")];
+    if (stop) this.#attendedAt = -Infinity;
     if (stop || this.#isHeld()) this.stop(stop ?? {});
     else if (watch) this.#follow(watch);
   }
@@ -153,7 +165,7 @@ export class RunProcess implements HostProcess {
   stop(request: StopRequest, onBypass?: () => void): void {
     if (this.#playing.signal.aborted) return;
     this.#playing.abort();
-    this.#hasTarget = request.target !== undefined;
+    this.#showsSteps = request.target !== undefined;
     const entries = new Set(readNotes(this.runFile).map(({ asked }) => asked));
     const asked = {
       has: (entry: string): boolean => entries.has(entry),
@@ -163,6 +175,13 @@ export class RunProcess implements HostProcess {
       },
     };
     addNote(this.runFile, { stop: request });
+    let cancel: () => void;
+    const attend = (): void => {
+      this.#noteLateness();
+      cancel = this.#clock.after(RETRY_MS, attend);
+    };
+    attend();
+    void this.ended.then(() => cancel());
     // Reading /proc fails while the agent has no descriptors left.
     const attempt = (): void =>
       void this.#stop(request, { asked, onBypass }).catch(() => this.#clock.after(RETRY_MS, attempt));
@@ -181,10 +200,14 @@ export class RunProcess implements HostProcess {
       // After a kill, the run's log may have been removed.
       if (!this.#wasKilled) logToRun(runFile, message);
     };
-    const onBothSignalled = (): void => this.#contact?.onBothSignalled();
+    const onWarning = (warning: StopWarning): void => {
+      if (warning === "stepsSkipped") this.#showsSteps = true;
+      this.#contact?.onWarning(warning);
+    };
     await stopGame(request, {
       ...options,
-      onBothSignalled,
+      onWarning,
+      hasMatchEnded: async () => (await this.#contact?.hasMatchEnded()) === true,
       seen: this.#seen,
       onSeen: (seen) => {
         this.#seen = seen;
@@ -204,12 +227,39 @@ export class RunProcess implements HostProcess {
     if (isAlive(identity)) sendSignal(identity.pid, "SIGCONT");
   }
 
+  #noteLateness(): void {
+    const now = this.#clock.monotonic();
+    if (now - (this.#attendedAt ?? now) > LATE_MS) this.#catchesUpUntil = now + CATCH_UP_MS;
+    this.#attendedAt = now;
+  }
+
   #logStep(step: string): void {
     this.#steps.push(step);
     this.#log?.info({ runFile: this.runFile, step }, "Stopping the game");
   }
 
+  /** A run whose game has exited in time must not count as killed because the agent was late. */
   kill(): void {
+    if (this.#isKillDue) return;
+    const hasGameExited = this.#playing.signal.aborted && (this.#isHeld() || this.#seen?.games.every(isGone));
+    if (hasGameExited) void this.#killUnlessFinished().catch(() => this.#killGroup());
+    else this.#killGroup();
+  }
+
+  async #killUnlessFinished(): Promise<void> {
+    this.#isKillDue = true;
+    const [{ identity }, clock] = [this, this.#clock];
+    const hasEnded = (): boolean => !isAlive(identity);
+    this.#noteLateness();
+    await pollUntil(hasEnded, clock, this.#catchesUpUntil - clock.monotonic());
+    if (this.#isHeld() && (await membersOf(this.#tree)).length === 0) {
+      sendSignal(identity.pid, "SIGCONT");
+      await pollUntil(hasEnded, clock, CATCH_UP_MS);
+    }
+    this.#killGroup();
+  }
+
+  #killGroup(): void {
     if (this.#playing.signal.aborted && !this.#isLost && !this.#wasKilled && isAlive(this.identity))
       this.#logStep("sending SIGKILL to the processes that have not stopped");
     if (isAlive(this.identity) && sendSignal(-this.identity.pid, "SIGKILL")) this.#wasKilled = true;

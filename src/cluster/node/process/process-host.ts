@@ -4,7 +4,7 @@
  * A *run* is one start of one container. It is named by its run file: a unique absolute path without extension. The host writes
  * `RUN.log` (standard output and error) and, at the exit, `RUN.exit`.
  */
-import type { StopTarget } from "#api/core/supervision.ts";
+import type { StopTarget, StopWarning } from "#api/core/supervision.ts";
 import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import type { ExecResult, Spawned, Stdio } from "./spawn.ts";
@@ -43,7 +43,9 @@ export interface ProcessEnd {
 export interface RunContact {
   /** Resolves with whether the server is Allocated, or undefined if the SDK server cannot tell now. */
   reportGameExit(): Promise<boolean | undefined>;
-  onBothSignalled(): void;
+  onWarning(warning: StopWarning): void;
+  /** False if the SDK server cannot tell soon. */
+  hasMatchEnded(): Promise<boolean>;
 }
 
 /** The process group of one run, started by this agent or by one before it. */

@@ -37,7 +37,7 @@ import {
   SpawnError,
   type SpawnRequest,
 } from "./process-host.ts";
-import { addNote, readNotes } from "./run-files.ts";
+import { addNote, hidesGameCode, readNotes } from "./run-files.ts";
 import { findTakenPorts, portsToOpen } from "./taken-ports.ts";
 
 export interface ProcessRuntimeOptions extends PrepareOptions {
@@ -187,7 +187,12 @@ class ProcessRuntime implements ContainerRuntime {
     if (!end) return unknownEnd(this.#options.clock.now());
     const { exitCode, finishedAt } = end;
     if (exitCode === 0 || launch?.normalExitCodes?.includes(exitCode === EXIT_CODE_LOST ? TERMINATED : exitCode))
-      return { exitCode: 0, reason: "Completed", finishedAt };
+      return {
+        exitCode: 0,
+        reason: "Completed",
+        finishedAt,
+        ...(!launch?.stopTarget && hidesGameCode(runFile) && { isCodeUnseen: true }),
+      };
     const missing = exitCode === NOT_FOUND && program && (await missingInterpreter(program));
     if (missing) return { exitCode, reason: "StartError", message: missing, finishedAt };
     const message = await logTail(logFileOf(runFile));

@@ -3,7 +3,7 @@ import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync,
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
-import type { StopRequest, StopVerdict } from "#runtime/games/stop-request.ts";
+import { isGameCodeUnseen, type StopRequest, type StopVerdict } from "#runtime/games/stop-request.ts";
 import type { Sighting } from "#runtime/games/watch-game.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import { exitFileOf, gameFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
@@ -89,6 +89,15 @@ export function readNotes(runFile: string): RunNote[] {
   } catch {
     return [];
   }
+}
+
+export const verdictIn = (notes: readonly RunNote[]): StopVerdict =>
+  Object.assign({}, ...notes.map(({ verdict }) => verdict));
+
+/** For a run without a stop target that has ended. */
+export function hidesGameCode(runFile: string): boolean {
+  const notes = readNotes(runFile);
+  return isGameCodeUnseen(verdictIn(notes), ...notes.flatMap(({ seen, watch }) => [seen, watch]));
 }
 
 /** Takes the space for the exit code now, so that the keeper can write it on a full disk. The run can start without it. */

@@ -154,7 +154,7 @@ export async function startContainer(script: string, extra: Files = {}): Promise
     clock: machine.clock,
     log: (message) => machine.note(`log: ${message.split(":")[0]}`),
     onStep: (line) => steps.push(line.replace(/ \(pid \d+\)/, "")),
-    onBothSignalled: () => machine.note("warning"),
+    onWarning: (warning) => (warning === "bothSignalled" ? machine.note("warning") : undefined),
     write: (text) => {
       machine.note(text === "\n" ? "Enter" : `input: ${text.trimEnd().replaceAll("\n", " + ")}`);
       machine.write(INPUT, text);

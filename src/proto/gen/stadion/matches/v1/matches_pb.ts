@@ -386,7 +386,7 @@ export type Match = Message<"stadion.matches.v1.Match"> & {
   stopFailure: string;
 
   /**
-   * The game's exit code, with Failed, or with Unknown if it is that of a stop signal. Otherwise 0.
+   * The run's exit code, with Failed or Unknown, if it was seen. Otherwise 0.
    *
    * @generated from field: int32 stopExitCode = 29;
    */

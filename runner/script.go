@@ -1,0 +1,230 @@
+// This file says what a start script does around its game's command. src/runtime/games/decide-script.ts has the same rules.
+// The programs are the game and its launchers, one of which the script has started.
+
+package main
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var shellTests = []string{"[", "[[", "test"}
+
+// These neither save nor restore anything.
+var noSteps = strings.Fields(": ( ) break cd continue echo esac exit export false kill printf read return set sleep tail trap true wait")
+
+func (c command) isStep() bool {
+	return c.name != "" && !c.is(noSteps...) && !c.is(shellTests...) && !c.is(shellKeywords...)
+}
+
+type parsedScript struct {
+	commands []command
+	programs []*process
+	// The position of the last command that starts one of the programs, or -1.
+	game int
+}
+
+// text allows for `sh -c`, whose script has all of the shell's arguments. Only one of them holds commands.
+func (p *process) text() string {
+	flag := slices.IndexFunc(p.args, func(word string) bool { return hasShortFlag(word, "c") })
+	if flag >= 0 && hasPrefix(p.script, p.args[0]+"\n") {
+		for _, word := range p.args[flag:] {
+			if !hasPrefix(word, "-") {
+				return word
+			}
+		}
+	}
+	return p.script
+}
+
+func (p *process) parse(programs []*process) parsedScript {
+	// A subshell has the command line of its script.
+	script := parsedScript{commandsOf(p.text()), filter(programs, func(each *process) bool { return each.command() != p.command() }), -1}
+	for at, each := range script.commands {
+		if script.startsGame(each) {
+			script.game = at
+		}
+	}
+	return script
+}
+
+func (script parsedScript) startsGame(c command) bool {
+	return slices.ContainsFunc(script.programs, c.starts)
+}
+
+// at returns an empty command for a position outside the script.
+func (script parsedScript) at(position int) command {
+	if position < 0 || position >= len(script.commands) {
+		return command{}
+	}
+	return script.commands[position]
+}
+
+// hasLoop leaves out loops over options or lines, which do not start the game again.
+func (p *process) hasLoop() bool {
+	parts := strings.Split(p.script, "while ")
+	rest := process{script: parts[0]}
+	for _, part := range parts[1:] {
+		condition := part
+		if hasPrefix(part, "IFS=") {
+			_, condition, _ = strings.Cut(part, " ")
+		}
+		if !hasPrefix(condition, "getopts ", "read ") {
+			rest.script += "while "
+		}
+		rest.script += part
+	}
+	return rest.uses("while") || rest.uses("until")
+}
+
+// loopAt returns the commands of the loop that begins at start, after its first keyword.
+func (script parsedScript) loopAt(start int) []command {
+	depth := 0
+	for end, each := range script.commands[start:] {
+		if each.is("do") {
+			depth++
+		} else if each.is("done") {
+			if depth--; depth == 0 {
+				return script.commands[start+1 : start+end]
+			}
+		}
+	}
+	return script.commands[start+1:]
+}
+
+func isEndless(loop []command) bool {
+	return loop[0].is(":", "true", "false", "sleep") && !slices.ContainsFunc(loop, func(c command) bool { return c.is("break", "exit", "return") })
+}
+
+// loops says what a script's while and until loops can do after the game.
+type loops int
+
+const (
+	// There are none, or they come before it.
+	loopsDoNothing loops = iota
+	// They cannot contain the game, and can end by themselves, like the retry of an upload.
+	loopsWait
+	// They may start the game again, or never end. So may a script that cannot be read.
+	loopsRestart
+)
+
+func (p *process) loopsAfterGame(programs []*process) loops {
+	if p.script != "" && !p.hasLoop() {
+		return loopsDoNothing
+	}
+	script := p.parse(programs)
+	if script.game < 0 {
+		return loopsRestart
+	}
+	var isInBraces []bool
+	var functions []string
+	depth := 0
+	for _, each := range script.commands {
+		switch {
+		case each.is("{"):
+			depth++
+		case each.is("}"):
+			depth--
+		case each.is("function"):
+			functions = append(functions, each.args...)
+		case each.next == "(":
+			functions = append(functions, each.name)
+		}
+		isInBraces = append(isInBraces, depth > 0)
+	}
+	mayStartGame := func(c command) bool {
+		return script.startsGame(c) || isExpanded(c.name) || (isInBraces[script.game] && c.is(functions...))
+	}
+	result := loopsDoNothing
+	for at, each := range script.commands {
+		if !each.is("while", "until") {
+			continue
+		}
+		loop := script.loopAt(at)
+		if len(loop) == 0 || loop[0].is("getopts", "read") {
+			continue
+		}
+		// A function can be called at any time.
+		isLater := at > script.game || isInBraces[at] || isInBraces[script.game]
+		if slices.ContainsFunc(loop, mayStartGame) || (isLater && isEndless(loop)) {
+			return loopsRestart
+		}
+		if isLater {
+			result = loopsWait
+		}
+	}
+	return result
+}
+
+// canFinish is true for a script that can go on after its game without starting it again. A loop can be ended when it sleeps.
+func (p *process) canFinish(programs []*process) bool {
+	return p.loopsAfterGame(programs) != loopsRestart || (p.uses("while") && p.uses("sleep"))
+}
+
+// failureBranch returns the position of the commands that run only if the game fails, or -1.
+func (script parsedScript) failureBranch(hasPipefail bool) int {
+	last := script.game
+	for script.at(last).next == "&&" || (hasPipefail && script.at(last).next == "|") {
+		last++
+	}
+	isNegated := script.at(script.game - 1).is("!")
+	if (isNegated && script.at(last+1).is("then")) || (!isNegated && script.at(last).next == "||") {
+		return last + 1
+	}
+	at := last + 1
+	if script.at(at).is("if") {
+		at++
+	}
+	test := script.at(at)
+	testsCode := test.is(shellTests...) && hasPrefix(strings.Join(test.args, " ")+" ", "$? -ne 0 ", "$? -gt 0 ", "$? != 0 ")
+	if !isNegated && testsCode && script.at(last).next != "&" && (test.next == "&&" || at == last+2) {
+		return at + 1
+	}
+	return -1
+}
+
+// recoversFrom is true if the game's exit code would start a step that is meant for a crash. A script that names the code is trusted.
+func (p *process) recoversFrom(exitCode int, programs []*process) bool {
+	script, code := p.parse(programs), strconv.Itoa(exitCode)
+	if script.game < 0 || slices.ContainsFunc(script.commands, func(c command) bool { return c.is(code) || slices.Contains(c.args, code) }) {
+		return false
+	}
+	start := script.failureBranch(strings.Contains(p.script, "pipefail"))
+	if !script.at(start).is("{", "(", "then") {
+		return script.at(start).isStep()
+	}
+	for _, each := range script.commands[start:] {
+		if each.isStep() || each.is("}", ")", "fi", "else", "elif", "exit") {
+			return each.isStep()
+		}
+	}
+	return false
+}
+
+// point is a place in a script.
+type point int
+
+const (
+	atGame point = iota
+	// The first pause or end of a loop after the game.
+	atPause
+)
+
+func (p *process) hasStepsAfter(point point, programs []*process) bool {
+	script := p.parse(programs)
+	last := script.game
+	if last < 0 {
+		last = slices.IndexFunc(script.commands, command.isStep)
+	}
+	for script.at(last).next == "|" {
+		last++
+	}
+	rest := script.commands[min(last+1, len(script.commands)):]
+	if point == atPause {
+		for len(rest) > 0 && !rest[0].is("sleep", "wait", "done") {
+			rest = rest[1:]
+		}
+	}
+	return p.script == "" || slices.ContainsFunc(rest, command.isStep)
+}

@@ -1,0 +1,77 @@
+/** What a backend and `why` learn of a stop below a start script, on the local cluster and on Kubernetes. */
+import { test } from "vitest";
+import { startCommand } from "#tests/cli-harness/command-line.ts";
+import { askUdp } from "#tests/process-harness/ask.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { allocate, applyFleet, type ClusterOptions, stadionOn } from "./in-cluster.ts";
+import { writeFiles } from "./run-table.ts";
+
+interface Case {
+  readonly name: string;
+  readonly script: string;
+  readonly stopTarget?: "Command" | "Game";
+  /** The game crashes in its match. By default, a backend ends the match. */
+  readonly crashes?: true;
+  /** As from `endOfMatch`. */
+  readonly end: string;
+  readonly skipsSteps?: true;
+}
+
+const TRAP = "trap 'kill $!; wait; exit 0' TERM\n./game & wait";
+
+const CASES: readonly Case[] = [
+  { name: "a crash above a last line", script: "./game\necho Ended", crashes: true, end: "Completed Unknown 198" },
+  { name: "a save above a last line", script: "./game\necho Ended", end: "Completed Clean" },
+  { name: "a trap", script: TRAP, end: "Completed Unknown 198" },
+  { name: "a trap with the target Command", script: TRAP, stopTarget: "Command", end: "Completed Clean" },
+  { name: "a recovery", script: "./game --code=143 || ./note restored", end: "Completed Failed 199", skipsSteps: true },
+  {
+    name: "an upload with the target Game",
+    script: "./game\n./upload",
+    stopTarget: "Game",
+    end: "Completed Unknown 143",
+    skipsSteps: true,
+  },
+  {
+    name: "an upload in a loop without a sleep",
+    script: "while :; do ./game; ./upload; done",
+    end: "Completed Unknown 143",
+    skipsSteps: true,
+  },
+];
+
+/** Waits for the stop. Resolves with the outcome, the stop's result, and its exit code if it has one. */
+export async function endOfMatch({ flags }: ClusterOptions, fleet: string, matchId: string): Promise<string> {
+  const { out } = await startCommand(`${flags} match wait ${matchId} --fleet ${fleet} -o json`).ended;
+  const { outcome, stopResult, stopExitCode } = JSON.parse(out);
+  return [outcome, stopResult, stopExitCode || []].flat().join(" ");
+}
+
+/** `wrapper` is the wrapper's command in that cluster. */
+export function playScriptStops(cluster: ClusterOptions, wrapper: readonly string[]): void {
+  const setups = ["launch", "launch and reuse", "the wrapper", "the wrapper and reuse"];
+  const rows = CASES.flatMap((each) => setups.map((setup) => ({ ...each, setup })));
+  test.concurrent.for(rows)("$name, with $setup, ends as $end", async (row, { expect }) => {
+    await using cleanup = new AsyncDisposableStack();
+    const { script, stopTarget, setup } = row;
+    const [folder, isWrapped] = [writeFiles({ script }, cleanup), setup.includes("wrapper")];
+    const wrapped = [...wrapper, "--ready-on-port", ...(stopTarget ? [`--stop-target=${stopTarget}`] : []), "--"];
+    const command = [...(isWrapped ? wrapped : []), `${folder}/start`];
+    const spec = {
+      launch: isWrapped ? undefined : { readyOnPort: "game", stopTarget },
+      ...(!setup.includes("reuse") && { reuse: undefined }),
+    };
+    const fleet = await applyFleet(cluster, { name: "", script, folder, command, graceSeconds: 30, spec }, cleanup);
+    const { address } = await allocate(cluster, fleet, fleet);
+    if (row.crashes) await askUdp(address, "crash");
+    else await stadionOn(cluster, `match end ${fleet} --fleet ${fleet}`);
+    expect(await endOfMatch(cluster, fleet, fleet)).toBe(row.end);
+    await eventually(async () => {
+      const why = await stadionOn(cluster, `why --match-id ${fleet} --fleet ${fleet}`);
+      expect(/Warning: .*step after the game/.test(why), why).toBe(row.skipsSteps === true);
+      // Kubernetes deletes a Pod's log with the Pod.
+      if (row.skipsSteps && cluster.flags.includes("--data-dir"))
+        expect(await stadionOn(cluster, `logs --match-id ${fleet} --fleet ${fleet}`)).toMatch(/ending "sh" .* skips/);
+    });
+  });
+}
