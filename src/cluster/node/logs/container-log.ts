@@ -1,6 +1,7 @@
 /** Tails and rotates container log files. */
 import { appendFileSync, closeSync, fstatSync, ftruncateSync, openSync, readSync, renameSync } from "node:fs";
 import { open, rm, stat, truncate } from "node:fs/promises";
+import { holdingOutput } from "../process/output-reader.ts";
 import { LogParts, olderPartOf } from "./log-parts.ts";
 
 /** How much of a log the kubelet uses as a fallback termination message. */
@@ -82,7 +83,8 @@ const sizeOf = (file: string): Promise<number> =>
 async function rotate(file: string, kept: number): Promise<number> {
   const next = `${olderPartOf(file)}.next`;
   try {
-    return moveAside(file, next, await copyMost(file, next, kept), kept);
+    const copied = await copyMost(file, next, kept);
+    return await holdingOutput(file.replace(/\.log$/, ""), () => moveAside(file, next, copied, kept));
   } catch (error) {
     await rm(next, { force: true }).catch(() => {});
     throw error;
@@ -110,13 +112,15 @@ const omission = (bytes: number): string =>
   `\n(${bytes} bytes of this log were dropped because they were written too fast)\n`;
 
 /**
- * Synchronous, so that no reader in this process sees the same data in both files. Output written meanwhile is lost.
- * The copy is bounded by the initial size, however fast the writers are.
+ * Synchronous, so that no reader in this process sees the same data in both files. Output written meanwhile is lost,
+ * which can happen only to a run that has no reader. The copy is bounded by the initial size, however fast the writers are.
  */
 function moveAside(file: string, next: string, copied: number, kept: number): number {
   const from = openSync(file, "r+");
   const to = openSync(next, "a");
   try {
+    // This can be slow, so it comes before the last read.
+    renameSync(next, olderPartOf(file));
     const end = fstatSync(from).size;
     let position = Math.max(copied, end - kept);
     if (position > copied) appendFileSync(to, omission(position - copied));
@@ -125,7 +129,6 @@ function moveAside(file: string, next: string, copied: number, kept: number): nu
       read = readSync(from, buffer, 0, Math.min(CHUNK_BYTES, end - position), position);
       appendFileSync(to, buffer.subarray(0, read));
     }
-    renameSync(next, olderPartOf(file));
     ftruncateSync(from);
     return position;
   } finally {

@@ -1,8 +1,9 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { READER_KILLED } from "#api/core/supervision.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { firstChild, isAlive, type ProcessIdentity, processesWith } from "#runtime/proc-files.ts";
 import { killAll } from "#tests/process-harness/processes.ts";
@@ -94,6 +95,48 @@ describe.skipIf(process.platform !== "linux")("the output of a run on Linux", ()
     await rotateLog(logFileOf(game.runFile), 0);
     allow("go");
     expect([(await game.ended)?.exitCode, logOf(game)]).toEqual([0, "after\n"]);
+  });
+
+  test("loses nothing in rotations", async () => {
+    const game = await start("i=0; until [ -e enough ]; do i=$((i + 1)); echo $i; done");
+    const file = logFileOf(game.runFile);
+    let text = "";
+    for (let rotations = 0; rotations < 10;) {
+      if ((await rotateLog(file, 0)) === 0) continue;
+      text += readFileSync(`${file}.1`, "utf8");
+      rotations++;
+    }
+    allow("enough");
+    await game.ended;
+    text += logOf(game);
+    expect(text === numbers(text.split("\n").length - 1)).toBe(true);
+  });
+
+  test.for(["SIGKILL", "SIGSTOP"])("goes on if the agent gets %s in a rotation", { tags: ["slow"] }, async (signal) => {
+    const game = await start("echo up; after go; seq 100000");
+    await eventually(() => expect(logOf(game)).toBe("up\n"));
+    const program = `const { holdingOutput } = await import(process.argv[1]);
+      await holdingOutput(process.argv[2], () => (fs.writeFileSync("go", ""), process.kill(process.pid, "${signal}")))`;
+    const module = new URL("output-reader.ts", import.meta.url).href;
+    const agent = spawn(process.execPath, ["-e", program, module, game.runFile], { cwd: folder });
+    onTestFinished(() => void agent.kill("SIGKILL"));
+    await game.ended;
+    await eventually(() => expect(logOf(game) === `up\n${numbers(100_000)}`).toBe(true));
+  });
+
+  test.for([
+    ["was killed", true],
+    ["is alive", false],
+  ] as const)("of a failed run says whether its reader %s", async ([, isKilled]) => {
+    const game = await start("echo up; after go; echo last; exit 3");
+    await eventually(() => expect(logOf(game)).toBe("up\n"));
+    if (isKilled) {
+      process.kill(-readerOf(game).pid, "SIGKILL");
+      await eventually(() => expect(() => process.kill(-readerOf(game).pid, 0)).toThrow());
+    }
+    allow("go");
+    const expected = isKilled ? [141, `up\n\n${READER_KILLED}\n`] : [3, "up\nlast\n"];
+    expect([(await game.ended)?.exitCode, logOf(game)]).toEqual(expected);
   });
 
   describe("on a full disk", { tags: ["slow"] }, () => {

@@ -11,9 +11,10 @@ import { closeSync, constants, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { Clock } from "#runtime/clock.ts";
 import { firstChild, isAlive, type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
 import { logFileOf } from "./process-host.ts";
 import { addNote, readNotes } from "./run-files.ts";
-import { spawnDetached } from "./spawn.ts";
+import { type Invocation, spawnDetached } from "./spawn.ts";
 
 export const OUTPUT_DROPPED =
   "stadion: some output was dropped here, because the disk was full or could not be written";
@@ -36,21 +37,26 @@ until cat; do
   done
 done`;
 
+/** Resumes a reader each second, and when its input closes. The agent may freeze or die while it has suspended the reader. */
+const RESUMER = `trap '' HUP INT QUIT TERM
+while sleep 1; do kill -CONT -$1; done &
+read -r _
+kill -KILL $!; kill -CONT -$1`;
+
 /** A process that the run has left behind can keep the reader busy forever. */
 const MAX_WAIT_MS = 1000;
 const MAX_BLOCK_MS = 100;
 const POLL_MS = 2;
 
+const shell = (script: string, name: string, argument: string): Invocation => ({
+  command: ["/bin/sh", "-c", script, name, argument],
+  environment: { PATH: `/usr/bin:/bin:${process.env.PATH}` },
+  workingDirectory: "/",
+});
+
 /** Resolves with the pipe's writing end, which the caller closes. `log` is the run's log, opened for appending. */
 export async function startReader(runFile: string, log: number): Promise<number> {
-  const { child, pid } = await spawnDetached(
-    {
-      command: ["/bin/sh", "-c", READER, "stadion-log", logFileOf(runFile)],
-      environment: { PATH: `/usr/bin:/bin:${process.env.PATH}` },
-      workingDirectory: "/",
-    },
-    ["pipe", log, "pipe"],
-  );
+  const { child, pid } = await spawnDetached(shell(READER, "stadion-log", logFileOf(runFile)), ["pipe", log, "pipe"]);
   const [input, replies] = [child.stdin, child.stderr] as [Socket, Socket];
   let pipe: number | undefined;
   try {
@@ -79,8 +85,32 @@ export async function untilOutputIsLogged(runFile: string, clock: Clock): Promis
 /** The same for a caller that must act before the game writes more. It rarely has to wait. */
 export function blockUntilOutputIsLogged(runFile: string): void {
   const reader = readerOf(runFile);
-  for (let waited = 0; waited < MAX_BLOCK_MS && isBusy(reader); waited += POLL_MS)
+  blockWhile(() => isBusy(reader));
+}
+
+function blockWhile(holds: () => boolean): void {
+  for (let waited = 0; waited < MAX_BLOCK_MS && holds(); waited += POLL_MS)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
+}
+
+/** Keeps the run's output in its pipe during `work`, which must be brief. */
+export async function holdingOutput<T>(runFile: string, work: () => T): Promise<T> {
+  const reader = readerOf(runFile);
+  if (!reader || !isAlive(reader)) return work();
+  const { child } = await spawnDetached(shell(RESUMER, "stadion-resume", `${reader.pid}`), [
+    "pipe",
+    "ignore",
+    "ignore",
+  ]);
+  try {
+    sendSignal(-reader.pid, "SIGSTOP");
+    // A write that has begun is completed first.
+    blockWhile(() => /[RSD]/.test(readStat(firstChild(reader.pid) ?? 0)?.state ?? ""));
+    return work();
+  } finally {
+    sendSignal(-reader.pid, "SIGCONT");
+    child.stdin?.destroy();
+  }
 }
 
 /** Undefined if the run writes to its log directly: on other systems, or if an agent of 0.11.0 has started it. */
