@@ -39,7 +39,7 @@ beforeEach(() => {
 });
 afterAll(() => void sdk.close());
 
-const lifecycle = (): string[] => calls.filter((path) => path !== "/health" && !path.includes("&stopStep="));
+const lifecycle = (): string[] => calls.filter((path) => path !== "/health" && !/&(?:stopStep=|hasEnded)/.test(path));
 const node = (script: string): string[] => ["--", process.execPath, "-e", `${script}; setTimeout(() => {}, 60_000)`];
 
 const shell = (script: string): string[] => ["--", "sh", "-c", script];
