@@ -20,6 +20,7 @@ export interface GameOptions extends WrapperOptions {
   readonly strategy?: "RollingUpdate" | "Recreate";
   readonly env?: readonly Variable[];
   readonly copy?: string;
+  readonly inPlace?: boolean;
   readonly reuse?: boolean;
   readonly console?: boolean;
   readonly parameter?: ParameterValues;
@@ -55,6 +56,12 @@ export function addGameOptions(
       "--copy <folder>",
       "keep this build for rollbacks, and start each server in its own copy, which is deleted with the server",
       notEmpty,
+    )
+    .addOption(
+      new Option(
+        "--in-place",
+        "start the servers in this folder; the default, which run needs stated for a new fleet if the cluster has a --node-address",
+      ).conflicts("copy"),
     )
     .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
     .option("--console", "keep the game's standard input open, for the commands console and send")

@@ -89,13 +89,13 @@ export async function failedReleaseAdvice(
     return !items.some(isActive) && canUndo(stored, stored.status?.rollout?.gameServerSet)
       ? `  ${rollback}`
       : undefined;
-  const isRecreate = stored.spec.strategy?.type === "Recreate";
+  const runsAlone = stored.spec.strategy?.type === "Recreate" || stored.status?.rollout?.alone;
   const inUse = old.filter((server) => !isDeletable(server)).length;
   const running =
     old.length === 1 ? "1 server of the previous version is" : `${old.length} servers of earlier versions are`;
   return [
     `  ${running} still running. ${rollback}`,
-    !isRecreate &&
+    !runsAlone &&
       "  If only one copy of the game can run, as when it locks its world, add --strategy Recreate. That stops the idle old servers, even if the new build is broken.",
     inUse > 0 && "  A server that is in use is never replaced. Wait for its match to end.",
   ]

@@ -1,6 +1,6 @@
 /** Image mappings created by `stadion run`, one per command and build that a fleet has run. They are deleted with the fleet. */
 import { createHash } from "node:crypto";
-import { basename, sep } from "node:path";
+import { sep } from "node:path";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isBeingDeleted, isDevelopment } from "#api/agones/gameserver/predicates.ts";
@@ -17,6 +17,7 @@ import {
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { statOf } from "#operations/builds.ts";
+import { StadionError } from "#operations/errors.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
 import type { FolderMapping } from "#operations/local-folder.ts";
 import { withRecordedLinks } from "#operations/snapshots/links.ts";
@@ -68,26 +69,24 @@ export async function chooseRunImage(
 }
 
 /**
- * Says what a fleet ran until now, unless its game is in the same place. The same names in another folder can be a new
- * release or another game, so they get a note instead of a warning. `program` is the new command's.
+ * For a fleet that is named after its program. Throws `StadionError` unless its game is in the same place as before: the
+ * same names in another folder can be a new release or another game. `program` is the new command's.
  */
-export function describeReplacedGame(
-  fleet: string,
-  previous: ImageCommand,
-  next: FolderMapping,
-  program: string,
-): string | undefined {
+export function requireSameGame(fleet: string, previous: ImageCommand, next: FolderMapping, program: string): void {
   // A program such as `node` or `npm` says nothing about the game.
   const isShared = previous.command.includes(program) && !program.startsWith(previous.cwd + sep);
   const filesOf = (mapping: ImageCommand): string[] =>
     Object.keys(recordedBuild(mapping)).filter((path) => !(isShared && path === program) && !interpreterName(path));
   const [before, now, folder] = [filesOf(previous), filesOf(next), sourceFolder(previous)];
   const hasFiles = before.length > 0 && now.length > 0;
-  if (hasFiles ? containsOther(before, now) : folder === sourceFolder(next)) return undefined;
-  const namesOf = (paths: readonly string[]): string[] => paths.map((path) => basename(path));
-  const label = containsOther(namesOf(before), namesOf(now)) ? "Note" : "Warning";
+  if (hasFiles ? containsOther(before, now) : folder === sourceFolder(next)) return;
   const game = hasFiles ? before.join(", ") : `the game in ${folder}`;
-  return `${label}: this replaces ${game}, which fleet ${fleet} ran until now. If that is another game, run each with its own --name.`;
+  const lines = [
+    `fleet ${fleet} runs ${game}, which may be another game`,
+    `  To replace it, add: --name ${fleet}`,
+    "  To run both, give this one another --name",
+  ];
+  throw new StadionError("Refused", lines.join("\n"));
 }
 
 /** True if either list has all the entries of the other. */

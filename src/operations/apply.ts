@@ -143,10 +143,11 @@ function contentOf({ status: _status, metadata, ...rest }: JsonObject): JsonObje
 const templateOf = (fleet: JsonValue): unknown => (fleet as { spec?: { template?: unknown } | null }).spec?.template;
 
 function withChangeCause(object: JsonObject, cause: string | undefined): JsonObject {
-  if (cause === undefined) return object;
-  const text = cause.length > MAX_CAUSE_LENGTH ? `${cause.slice(0, MAX_CAUSE_LENGTH - 1).toWellFormed()}…` : cause;
-  return annotated(object, { [CHANGE_CAUSE_ANNOTATION]: text });
+  return cause === undefined ? object : annotated(object, { [CHANGE_CAUSE_ANNOTATION]: shortCause(cause) });
 }
+
+export const shortCause = (cause: string): string =>
+  cause.length > MAX_CAUSE_LENGTH ? `${cause.slice(0, MAX_CAUSE_LENGTH - 1).toWellFormed()}…` : cause;
 
 function annotated(object: JsonObject, added: ApplyOptions["annotations"]): JsonObject {
   if (!added) return object;

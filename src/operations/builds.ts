@@ -1,6 +1,6 @@
 /** Identifies the build that a local command runs, by the contents of its program and scripts. */
 import { createHash } from "node:crypto";
-import { createReadStream, type Stats, statSync } from "node:fs";
+import { createReadStream, type Dirent, type Stats, statSync } from "node:fs";
 import { open, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -52,31 +52,43 @@ export async function readBuild(files: readonly string[]): Promise<Build> {
 export const changedFiles = (before: Build | undefined, after: Build): string[] =>
   Object.entries(before ?? {}).flatMap(([path, print]) => ((after[path] ?? print) === print ? [] : path));
 
-/**
- * A file below `root` that was written after `time`, in milliseconds since the epoch. It looks at the nearest files first,
- * and leaves out links, hidden files and the paths in `skipped`.
- */
+/** The entries below `root`, nearest first, without hidden ones and the paths in `skipped`. It follows no links. */
+async function* entriesBelow(root: string, skipped: readonly (string | undefined)[]): AsyncGenerator<[string, Dirent]> {
+  const skips = new Set(skipped.map((path) => path && resolve(path)));
+  const folders = [root];
+  for (const folder of folders)
+    for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
+      const path = join(folder, entry.name);
+      if (entry.name.startsWith(".") || skips.has(path)) continue;
+      if (entry.isDirectory()) folders.push(path);
+      yield [path, entry];
+    }
+}
+
+const isNewer = (path: string, time: number): boolean => (statOf(path)?.ctimeMs ?? 0) > time;
+
+/** One of the nearest files below `root` that was written after `time`, in milliseconds since the epoch. */
 export async function newerFile(
   root: string,
   time: number,
   skipped: readonly (string | undefined)[],
 ): Promise<string | undefined> {
-  const skips = new Set(skipped.map((path) => path && resolve(path)));
-  let folders = [root];
-  for (let left = MAX_SEARCHED_FILES; folders.length > 0 && left > 0;) {
-    const lists = await Promise.all(folders.map((folder) => readdir(folder, { withFileTypes: true }).catch(() => [])));
-    const entries = lists
-      .flat()
-      .filter(({ name, parentPath }) => !name.startsWith(".") && !skips.has(join(parentPath, name)))
-      .slice(0, left);
-    const pathsOf = (kind: "isFile" | "isDirectory"): string[] =>
-      entries.filter((entry) => entry[kind]()).map(({ parentPath, name }) => join(parentPath, name));
-    const newer = pathsOf("isFile").find((path) => (statOf(path)?.ctimeMs ?? 0) > time);
-    if (newer) return newer;
-    left -= entries.length;
-    folders = pathsOf("isDirectory");
+  let left = MAX_SEARCHED_FILES;
+  for await (const [path, entry] of entriesBelow(root, skipped)) {
+    if (entry.isFile() && isNewer(path, time)) return path;
+    if (--left === 0) break;
   }
   return undefined;
+}
+
+/** Like `newerFile`, but it searches the whole folder. Without a newer file, it finds a folder whose entries have changed. */
+export async function changedPath(root: string, time: number, skipped: readonly string[]): Promise<string | undefined> {
+  let folder = isNewer(root, time) ? root : undefined;
+  for await (const [path, entry] of entriesBelow(root, skipped)) {
+    if (entry.isFile() && isNewer(path, time)) return path;
+    if (entry.isDirectory() && isNewer(path, time)) folder ??= path;
+  }
+  return folder;
 }
 
 /** `undefined` for any text that is not the path of something, such as one that is too long. */

@@ -208,19 +208,19 @@ test.for([
 );
 
 test.for([
-  ["-- sh game.sh", "b", "-- sh game.sh", "Note"],
-  ["-- sh game.sh", "a", "-- sh other.sh", "Warning"],
-  ["-- env start", "b", "-- env start", "Note"],
-  ["-- sh game.sh", "a", "-- sh game.sh --fast", undefined],
-  ["-- sh game.sh", "b", "-- sh ../a/game.sh", undefined],
-  ["-- sh game.sh", "b", "--name sh -- sh game.sh", undefined],
-  ["-- ./game.sh", "b", "-- ./game.sh", "Note"],
-  ["-- ./game.sh", "b", "-- ../a/game.sh", undefined],
-  ["-- ./game.sh", "a", "-- ./game.sh --fast", undefined],
+  ["-- sh game.sh", "b", "-- sh game.sh", true],
+  ["-- sh game.sh", "a", "-- sh other.sh", true],
+  ["-- env start", "b", "-- env start", true],
+  ["-- sh game.sh", "a", "-- sh game.sh --fast", false],
+  ["-- sh game.sh", "b", "-- sh ../a/game.sh", false],
+  ["-- sh game.sh", "b", "--name sh -- sh game.sh", false],
+  ["-- ./game.sh", "b", "-- ./game.sh", true],
+  ["-- ./game.sh", "b", "-- ../a/game.sh", false],
+  ["-- ./game.sh", "a", "-- ./game.sh --fast", false],
 ] as const)(
-  "run %s in folder a, and then in %s run %s, names the replaced game in a: %s",
-  async ([first, folder, second, label]) => {
-    const { run, dataDir } = await setUp();
+  "run %s in folder a, and then in %s run %s, refuses to replace the game in a: %s",
+  async ([first, folder, second, isRefused]) => {
+    const { run, dataDir, client } = await setUp();
     const runIn = (name: string, words: string) => {
       mkdirSync(join(dataDir, name), { recursive: true });
       process.chdir(join(dataDir, name));
@@ -228,10 +228,14 @@ test.for([
       return run(`run --replicas 0 ${words}`);
     };
     await runIn("a", first);
-    const { code, err } = await runIn(folder, second);
-    const line = err.split("\n").find((each) => each.includes("--name"));
-    expect([code, err.includes("servers are replaced"), line?.split(":")[0]]).toEqual([0, true, label]);
-    if (line) expect(line).toContain(join(dataDir, "a"));
+    const before = [await client.list(FLEETS), await loadImages(client)] as const;
+    let result = await runIn(folder, second);
+    if (isRefused) {
+      expect(result).toMatchObject({ code: 1, err: expect.stringContaining(join(dataDir, "a")) });
+      expect([(await client.list(FLEETS)).items, await loadImages(client)]).toEqual([before[0].items, before[1]]);
+      result = await runIn(folder, `${/add: (.*)/.exec(result.err)?.[1]} ${second}`);
+    }
+    expect(result).toMatchObject({ code: 0, err: expect.stringContaining("servers are replaced") });
   },
 );
 

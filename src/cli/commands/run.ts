@@ -30,7 +30,8 @@ import { Resources } from "#operations/resources.ts";
 import { listRevisions } from "#operations/rollout.ts";
 import { checkRelease } from "#operations/snapshots/check-release.ts";
 import { scanBuild } from "#operations/snapshots/store.ts";
-import { rolloutState } from "#rules/fleet/rollout.ts";
+import { RESTARTED_AT_ANNOTATION } from "#rules/fleet/restarts.ts";
+import { hasGivenUp, rolloutState, SERVER_IN_USE } from "#rules/fleet/rollout.ts";
 import { wrapperFlagValues } from "#rules/pod/wrapper.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
@@ -46,9 +47,11 @@ import {
   parameterWarnings,
   programName,
 } from "../game-options.ts";
+import { retryAdvice } from "../one-world.ts";
 import { oneLine, textTable } from "../output.ts";
 import { failedReleaseAdvice, unmetCondition } from "../run-advice.ts";
-import { chooseRunImage, describeReplacedGame, forgetRunImages, isRunImage } from "../run-images.ts";
+import { chooseRunImage, forgetRunImages, isRunImage, requireSameGame } from "../run-images.ts";
+import { releaseFolder, requireChoice, runTimeAnnotation } from "../run-in-place.ts";
 import { decideRunSettings, RUN_SETTINGS_ANNOTATION } from "../run-settings.ts";
 import type { Session } from "../session.ts";
 
@@ -59,6 +62,14 @@ interface RunOptions extends GameOptions {
   readonly failFast: boolean;
   readonly statesProtocol: boolean;
 }
+
+interface Placed {
+  readonly image: string;
+  readonly restartedAt: string | undefined;
+}
+
+const restartTime = ({ metadata }: Pick<Fleet["spec"]["template"], "metadata">): string | undefined =>
+  metadata?.annotations?.[RESTARTED_AT_ANNOTATION];
 
 /** How long `run` watches a rollout that only has to be verified. The whole probation would slow down every rebuild. */
 const VERIFY_MS = 5000;
@@ -95,7 +106,7 @@ Put -- before the command, and quote $(PORT) so that the shell does not expand i
 The game must call the SDK's Ready when it accepts players, and Health every few seconds.
 For a game without an SDK, give --ready-on-log or --ready-on-port. Apart from --stop-target, the --stop, --drain, --normal, --players and --max flags need one of them.
 
-Running it again with another command, --env or --parameter, or after a rebuild of the program or of a script in its arguments,
+Running it again with another command, --env or --parameter, or after any file in this folder or the --copy folder has changed,
 starts a rolling update. Allocated servers finish their matches. For a game that saves or locks one world, add --replicas 1 --strategy Recreate.
 A program without a path is looked up in your current PATH. The game starts in this folder, or in its copy of the --copy folder, with:
   PORT, STADION_PORT_DEFAULT                  its port (TCPUDP: STADION_PORT_DEFAULT_TCP and STADION_PORT_DEFAULT_UDP)
@@ -133,10 +144,12 @@ async function run(
     ? { command: escaped, cwd: SNAPSHOT_CWD, build: {}, snapshot: build.snapshot }
     : await folderMapping(process.cwd(), gameCommand, escaped);
   const deletions = new DeletionWait({ noted: session.terminal.err, signal: session.signal });
-  /** Returns the image. Idempotent, so it can be retried after an outage. */
-  const place = async (): Promise<string> => {
+  /** Returns the fleet's image, and the time of its last restart. Idempotent, so it can be retried after an outage. */
+  const place = async (): Promise<Placed> => {
     const before = await existingFleet(client, options.namespace, fleet, deletions);
+    if (!before) await requireChoice(client, options);
     const { image, mappings, previous } = await chooseRunImage(client, fleet, mapping, before);
+    if (previous && !options.name) requireSameGame(fleet, previous, mapping, gameCommand[0] ?? "");
     checkStopCommand(session, options, previous);
     const wanted = manifest(fleet, image, {
       protocol: options.protocol,
@@ -155,7 +168,10 @@ async function run(
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     const preview = await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true, deletions });
-    const annotations = await checkSettings(client, wanted, preview, options);
+    const settings = await checkSettings(client, wanted, preview, options);
+    const isRelease = !before || preview.replacesServers;
+    const { template } = (preview.object as unknown as Fleet).spec;
+    const annotations = isRelease && !build ? { ...settings, ...runTimeAnnotation(template, Date.now()) } : settings;
     const release = {
       dataDir: session.dataDir,
       command: gameCommand,
@@ -172,31 +188,32 @@ async function run(
       annotations,
       deletions,
     });
-    const { outcome, replacesServers } = applied;
-    const notes = [...rebuildNotes(previous, mapping), ...folderNotes(await loadImages(client), applied)];
+    const stored = applied.object as unknown as Fleet;
+    const compared = Object.keys(mapping.build);
+    const folder =
+      isRelease || build ? undefined : await releaseFolder(session, client, stored, { command: typed, compared });
+    const notes = [
+      ...rebuildNotes(previous, mapping),
+      ...folderNotes(await loadImages(client), applied),
+      ...(folder?.notes ?? []),
+    ];
     await forgetRunImages(client, fleet);
-    const rollout = replacesServers && !before?.spec.paused ? ", its servers are replaced" : "";
-    terminal.err(`Fleet ${fleet} ${outcome}${rollout}; image ${image} runs ${gameCommand.join(" ")}`);
-    const replaced = !options.name && previous && describeReplacedGame(fleet, previous, mapping, gameCommand[0] ?? "");
-    if (replaced) terminal.err(replaced);
+    terminal.err(`Fleet ${fleet} ${describeChange(applied, folder?.restarted !== undefined)}; image ${image} runs ${gameCommand.join(" ")}`);
     for (const note of notes) terminal.err(`  ${note}`);
-    if (outcome === "unchanged" && !build)
-      terminal.err(
-        `  If other files changed, run: ${session.commandPrefix} rollout restart ${fleet}${namespaceFlag(options.namespace)}`,
-      );
-    return image;
+    return { image, restartedAt: restartTime((folder?.restarted ?? stored).spec.template) };
   };
   const { terminal, signal } = session;
   const outage = new Outage({ terminal, clock: systemClock, signal });
-  let image: string | undefined;
-  while (image === undefined) {
+  let placed: Placed | undefined;
+  while (placed === undefined) {
     try {
-      image = await place();
+      placed = await place();
     } catch (error) {
       await outage.waitToRetry(error);
       signal.throwIfAborted();
     }
   }
+  const { image, restartedAt } = placed;
   let verifyingSince: number | undefined;
   let latest: Fleet | undefined;
   const pendingOf = (current: Fleet): string | undefined => {
@@ -205,7 +222,8 @@ async function run(
     verifyingSince = rolloutState(current).reason === "Verifying" ? (verifyingSince ?? now) : undefined;
     return now - (verifyingSince ?? now) >= VERIFY_MS ? undefined : pendingRollout(session, current);
   };
-  const isCurrent = ({ spec }: GameServer): boolean =>
+  const isCurrent = ({ metadata, spec }: GameServer): boolean =>
+    restartTime({ metadata }) === restartedAt &&
     (!options.parameter || isDeepStrictEqual(spec.launch?.parameters, launch?.parameters)) &&
     (!options.stopTarget || spec.launch?.stopTarget === launch?.stopTarget) &&
     isDeepStrictEqual(
@@ -241,6 +259,7 @@ async function run(
     const advice = [
       error.message,
       error instanceof StartsFailError && `  The fleet keeps retrying. For the whole log, run: ${logs}`,
+      latest && hasGivenUp(latest) && `  Warning: ${retryAdvice(latest, session.commandPrefix)}`,
       await failedReleaseAdvice(client, session.dataDir, options.namespace, fleet, isCurrent, undo).catch(
         () => undefined,
       ),
@@ -251,6 +270,8 @@ async function run(
     terminal.err(
       `  To wait until the build has passed its health check, run: ${session.commandPrefix} rollout status ${fleet}${namespaceFlag(options.namespace)}`,
     );
+  const { reason, message } = latest?.status?.rollout ?? {};
+  if (reason === SERVER_IN_USE) terminal.err(`  The release is not finished: ${message}.`);
   if (servers[0] && !servers.some(isCurrent))
     terminal.err(
       `  No server runs the new build yet, because all are in use. To end a match or world now, which lets its game save, run: ${session.commandPrefix} delete gameserver ${servers[0].metadata.name}${namespaceFlag(options.namespace)}`,
@@ -273,6 +294,11 @@ async function run(
   terminal.err(
     `For the game's output, run: ${session.commandPrefix} logs -f fleet/${fleet}${namespaceFlag(options.namespace)}`,
   );
+}
+
+function describeChange({ outcome, replacesServers, object }: Applied, isRestarted: boolean): string {
+  const replaces = isRestarted || (replacesServers && !(object as unknown as Fleet).spec.paused);
+  return replaces ? "configured, its servers are replaced" : outcome;
 }
 
 /** Throws `StadionError` for a stop command that stands for a signal, unless the fleet has that command already. */

@@ -45,9 +45,9 @@ export function decideGames(
 }
 
 /** The next value of `status.rollout.alone`. It lasts for the revision, and passes to the next if no server is Ready. */
-export function decideAlone(fleet: Fleet, { change, old }: Revisions, games: Games | undefined): boolean {
+export function decideAlone(fleet: Fleet, { change, old, rollout }: Revisions, games: Games | undefined): boolean {
   if (!games) return false;
   const isNew = change === "Release" || change === "Undo";
   if (fleet.status?.rollout?.alone && !(isNew && fleet.status.readyReplicas)) return true;
-  return fleet.spec.replicas === 1 && (old.some((set) => games.inUse.has(set)) || restartsAlone(fleet));
+  return fleet.spec.replicas === 1 && (old.some((set) => games.inUse.has(set)) || restartsAlone(fleet, rollout));
 }

@@ -65,7 +65,7 @@ export function decideRevision(
   if (change !== "Held") rollout = { ...rollout, templateHash: hash };
 
   // The revision before such a restart would start the same files, and keep the new one from being tried again.
-  const fallsBack = safeguardsOf(fleet).fallsBack && !(hasOneSave && restartsAlone(fleet));
+  const fallsBack = safeguardsOf(fleet).fallsBack && !(hasOneSave && restartsAlone(fleet, rollout));
   const keepsFallback = fallsBack || rollout.abort !== undefined;
   const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
   return { change, current, old, fallback, rollout: withRoles(rollout, current, old, fallback) };

@@ -1,7 +1,7 @@
 /** A restart is a revision whose template differs from an earlier one only in an annotation, so both have the same build. */
 import { createHash } from "node:crypto";
 import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
-import type { EarlierRevision } from "#api/agones/fleet/fleet-rollout.ts";
+import type { EarlierRevision, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { timeText } from "#api/meta/time.ts";
 
@@ -50,10 +50,10 @@ export function restarted({ metadata, ...template }: Template, now: number): Tem
   return { ...template, metadata: { ...metadata, annotations } };
 }
 
-/** True if the fleet, should it keep one save, must stop its game before the current revision starts. */
-export function restartsAlone({ metadata, spec }: Fleet): boolean {
+/** True if the fleet, should it keep one save, must stop its game before the current revision starts. An undo to it is an ordinary one. */
+export function restartsAlone({ metadata, spec }: Fleet, { restoredRevision }: RolloutStatus): boolean {
   const digest = metadata.annotations?.[RESTART_ALONE_ANNOTATION];
-  return digest !== undefined && digest === digestOf(spec.template);
+  return digest !== undefined && restoredRevision === undefined && digest === digestOf(spec.template);
 }
 
 export interface Kept {

@@ -1,0 +1,95 @@
+/** What `run` does for a build that is not copied, and so consists of whatever is in its folder. */
+import { relative } from "node:path";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { NODES } from "#api/core/resources.ts";
+import { printable } from "#api/meta/printable.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
+import type { Client } from "#kube/client.ts";
+import { isLoopbackName } from "#net/http/allowed-hosts.ts";
+import { shortCause } from "#operations/apply.ts";
+import { changedPath } from "#operations/builds.ts";
+import { StadionError } from "#operations/errors.ts";
+import { listRevisions, restartRollout } from "#operations/rollout.ts";
+import { digestOf, RESTART_ALONE_ANNOTATION } from "#rules/fleet/restarts.ts";
+import { CHANGE_CAUSE_ANNOTATION, pendingRequest, revisionWith } from "#rules/fleet/rollout.ts";
+import type { GameOptions } from "./game-options.ts";
+import type { Session } from "./session.ts";
+
+type Template = Fleet["spec"]["template"];
+
+/** On a Fleet: `DIGEST@TIME`, for the template that `run` last released. The time of a revision has only whole seconds. */
+export const RUN_TIME_ANNOTATION = "stadion.dev/run-time";
+
+export const runTimeAnnotation = (template: Template, now: number): Record<string, string> => ({
+  [RUN_TIME_ANNOTATION]: `${digestOf(template)}@${new Date(now).toISOString()}`,
+});
+
+/** For a new fleet. Throws `StadionError` if the cluster serves other machines, and the user has not said how the build runs. */
+export async function requireChoice(client: Client, { copy, inPlace }: GameOptions): Promise<void> {
+  if (copy !== undefined || inPlace) return;
+  const { items } = await client.list(NODES);
+  const external = items
+    .flatMap(({ status }) => status?.addresses ?? [])
+    .find(({ type, address }) => type.startsWith("External") && !isLoopbackName(address));
+  if (!external) return;
+  const lines = [
+    `this cluster serves players at ${external.address}, so a new fleet needs --copy or --in-place:`,
+    "  --copy FOLDER keeps each build, so a broken one can be undone. The game must save outside that folder.",
+    "  --in-place runs this folder, where the game can save. A broken rebuild leaves the fleet without servers.",
+  ];
+  throw new StadionError("Usage", lines.join("\n"));
+}
+
+/** When the fleet's template was released, in milliseconds since the epoch. Undefined if that is not recorded yet. */
+async function releaseTime(client: Client, fleet: Fleet): Promise<number | undefined> {
+  const [digest, time = ""] = fleet.metadata.annotations?.[RUN_TIME_ANNOTATION]?.split("@") ?? [];
+  if (digest === digestOf(fleet.spec.template) && Date.parse(time)) return Date.parse(time);
+  const revision = revisionWith(await listRevisions(client, fleet), fleet.spec.template);
+  return revision && Date.parse(revision.time) + 1000;
+}
+
+export interface FolderRelease {
+  /** The fleet, if it was restarted. */
+  readonly restarted?: Fleet;
+  readonly notes: readonly string[];
+}
+
+/**
+ * Restarts a fleet whose template `run` has not changed, if anything in the current folder has. A game's own logs and saves
+ * look the same as a new build, so the notes name the file. Throws `StadionError` if a pause keeps the change from being released.
+ * `compared` are the files whose contents are known to be the same, and `command` is for the fleet's history.
+ */
+export async function releaseFolder(
+  { dataDir, commandPrefix }: Session,
+  client: Client,
+  fleet: Fleet,
+  { command, compared }: { readonly command: string; readonly compared: readonly string[] },
+): Promise<FolderRelease> {
+  const { name, namespace = "" } = fleet.metadata;
+  const rollout = (verb: string): string => `${commandPrefix} rollout ${verb} ${name}${namespaceFlag(namespace)}`;
+  const [now, since] = [Date.now(), await releaseTime(client, fleet)];
+  const path = since === undefined ? undefined : await changedPath(process.cwd(), since, [dataDir, ...compared]);
+  if (!path) return { notes: [`If hidden files, or files outside this folder, changed, run: ${rollout("restart")}`] };
+
+  const file = printable(relative(process.cwd(), path) || path);
+  const { phase } = fleet.status?.rollout ?? {};
+  const held = `${file} has changed, but is not released`;
+  if (fleet.spec.paused)
+    throw new StadionError("RolloutStopped", `fleet ${name} is paused: ${held}\n  Before you repeat this command, run: ${rollout("resume")}`);
+  if (phase === "Aborted" || phase === "Paused" || pendingRequest(fleet) === "abort")
+    return { notes: [`${held}, because the rollout has stopped. To release it anyway, run: ${rollout("restart")}`] };
+
+  const restarted = await restartRollout(client, fleet, now, (template) => ({
+    ...runTimeAnnotation(template, now),
+    [RESTART_ALONE_ANNOTATION]: digestOf(template),
+    [CHANGE_CAUSE_ANNOTATION]: shortCause(`${command} (change to ${file})`),
+  }));
+  const notes = [
+    `${file} has changed since the last release. If the game writes it, move it out of this folder, or each run restarts the fleet.`,
+  ];
+  if (fleet.spec.replicas === 1 && !fleet.spec.strategy?.canary)
+    notes.push(
+      "In a fleet of one, the old game stops before the new one starts, so a broken build leaves the fleet empty.",
+    );
+  return { restarted, notes };
+}
