@@ -41,7 +41,7 @@ test("each change to the folder is released once, and its file is named", async 
   const changes = [
     ["lib/rules.sh", () => write("lib/rules.sh", "new")],
     ["maps/desert", () => write("maps/desert")],
-    ["maps", () => rmSync("maps/harbor")],
+    ["the list of files in maps", () => rmSync("maps/harbor")],
   ] as const;
   for (const [path, change] of changes) {
     const before = await template();

@@ -7,7 +7,7 @@ import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Client } from "#kube/client.ts";
 import { isLoopbackName } from "#net/http/allowed-hosts.ts";
 import { shortCause } from "#operations/apply.ts";
-import { changedPath } from "#operations/builds.ts";
+import { changedPath, statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { listRevisions, restartRollout } from "#operations/rollout.ts";
 import { digestOf, RESTART_ALONE_ANNOTATION } from "#rules/fleet/restarts.ts";
@@ -71,11 +71,15 @@ export async function releaseFolder(
   const path = since === undefined ? undefined : await changedPath(process.cwd(), since, [dataDir, ...compared]);
   if (!path) return { notes: [`If hidden files, or files outside this folder, changed, run: ${rollout("restart")}`] };
 
-  const file = printable(relative(process.cwd(), path) || path);
+  const shown = printable(relative(process.cwd(), path) || path);
+  const file = statOf(path)?.isDirectory() ? `the list of files in ${shown}` : shown;
   const { phase } = fleet.status?.rollout ?? {};
   const held = `${file} has changed, but is not released`;
   if (fleet.spec.paused)
-    throw new StadionError("RolloutStopped", `fleet ${name} is paused: ${held}\n  Before you repeat this command, run: ${rollout("resume")}`);
+    throw new StadionError(
+      "RolloutStopped",
+      `fleet ${name} is paused: ${held}\n  Before you repeat this command, run: ${rollout("resume")}`,
+    );
   if (phase === "Aborted" || phase === "Paused" || pendingRequest(fleet) === "abort")
     return { notes: [`${held}, because the rollout has stopped. To release it anyway, run: ${rollout("restart")}`] };
 
@@ -85,7 +89,7 @@ export async function releaseFolder(
     [CHANGE_CAUSE_ANNOTATION]: shortCause(`${command} (change to ${file})`),
   }));
   const notes = [
-    `${file} has changed since the last release. If the game writes it, move it out of this folder, or each run restarts the fleet.`,
+    `${file} has changed since the last release. Keep the game's logs and saves out of this folder, or each run restarts the fleet.`,
   ];
   if (fleet.spec.replicas === 1 && !fleet.spec.strategy?.canary)
     notes.push(

@@ -198,7 +198,9 @@ async function run(
       ...(folder?.notes ?? []),
     ];
     await forgetRunImages(client, fleet);
-    terminal.err(`Fleet ${fleet} ${describeChange(applied, folder?.restarted !== undefined)}; image ${image} runs ${gameCommand.join(" ")}`);
+    terminal.err(
+      `Fleet ${fleet} ${describeChange(applied, folder?.restarted !== undefined)}; image ${image} runs ${gameCommand.join(" ")}`,
+    );
     for (const note of notes) terminal.err(`  ${note}`);
     return { image, restartedAt: restartTime((folder?.restarted ?? stored).spec.template) };
   };

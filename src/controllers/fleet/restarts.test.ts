@@ -1,5 +1,6 @@
 /** What restarts do to a fleet's history and to an undo, under the real controllers. */
 import { expect, test } from "vitest";
+import { FLEETS } from "#api/agones/resources.ts";
 import { findRevision, listRevisions, restartRollout, undoRollout } from "#operations/rollout.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
 import { allocationWeight } from "#rules/gameserver/eligibility.ts";
@@ -24,7 +25,7 @@ async function released(versions: readonly string[], type: "RollingUpdate" | "Re
   const rejected = async () =>
     (await world.sets()).filter((set) => allocationWeight(set) === 0).map(({ spec }) => versionOf(spec.template));
   for (const version of versions) await finish(version === "restart" ? restart() : traffic.release(version));
-  return { traffic, finish, history, shown, restart, target, undo, rejected };
+  return { client, traffic, finish, history, shown, restart, target, undo, rejected };
 }
 
 test("an undo returns to the previous build, and a second one goes further back", async () => {
@@ -35,6 +36,16 @@ test("an undo returns to the previous build, and a second one goes further back"
   await finish(undo());
   expect(await traffic.ready()).toEqual(times(2, "good"));
   expect((await shown()).filter((line) => line.endsWith("Stable"))).toEqual(["good Stable"]);
+});
+
+test("restarts that 0.12.0 has recorded are undone too", async () => {
+  const { client, traffic, finish, shown, undo } = await released(["good2", "restart", "restart"]);
+  const fleet = await traffic.fleet();
+  const earlierRevisions = fleet.status?.rollout?.earlierRevisions?.map(({ buildDigest: _, ...each }) => each);
+  const rollout = { ...fleet.status?.rollout, earlierRevisions };
+  await client.updateStatus(FLEETS, { ...fleet, status: { ...fleet.status, rollout } });
+  await finish(undo());
+  expect(await shown()).toEqual([...times(3, "good2 Undone"), "good Stable"]);
 });
 
 test("a second undo skips restarts before the first has finished", async () => {

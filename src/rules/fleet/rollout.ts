@@ -116,7 +116,7 @@ export const revisionSelector = ({ metadata }: Fleet): string => `${FLEET_LABEL}
 
 /** The fleet's history, oldest first. Skips objects that it does not own or that hold no template. */
 export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]): readonly Revision[] {
-  return objects
+  const revisions = objects
     .flatMap((object): Revision[] => {
       const { data, revision, metadata } = object;
       const template = valueAt(data, "spec", "template");
@@ -134,6 +134,16 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
       ];
     })
     .toSorted((a, b) => a.number - b.number);
+  return revisions.some(({ outcome }) => outcome === "Undone") ? withUndoneBuilds(revisions) : revisions;
+}
+
+/** A status of 0.12.0 does not name the builds of its revisions, so an undo may have left some of their restarts stable. */
+function withUndoneBuilds(revisions: readonly Revision[]): readonly Revision[] {
+  const builds = revisions.map(({ template }) => buildDigestOf(template));
+  const latest = new Map(revisions.map(({ outcome }, index) => [builds[index], outcome]));
+  return revisions.map((each, index) =>
+    each.outcome === "Stable" && latest.get(builds[index]) === "Undone" ? { ...each, outcome: "Undone" } : each,
+  );
 }
 
 /** The revision with the template of a Fleet or GameServerSet. */
