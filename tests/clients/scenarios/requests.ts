@@ -200,7 +200,7 @@ export const REQUESTS: Scenarios = {
   },
 
   async "a dry run with a match ID gets what the real request then gets"(open) {
-    const cluster = await Cluster.open("a", "b", "c");
+    const cluster = await Cluster.open("a");
     const client = await open({ url: await cluster.serve() });
     const agree = async (request: Request, expected: object) => {
       const before = await cluster.allocated();
@@ -211,6 +211,8 @@ export const REQUESTS: Scenarios = {
       expect(await outcome(false)).toMatchObject(expected);
     };
     await agree({}, { name: "a", replayed: false });
+    await cluster.add("b");
+    await expect.poll(() => client.allocate({ dryRun: true }), POLL).toMatchObject({ name: "b" });
     await agree({}, { name: "a", replayed: true });
     await agree({ labels: { mode: "duel" } }, { reason: "KEY_REUSED" });
     expect(await client.allocate({ matchId: "m", replaces: "a", dryRun: true })).toMatchObject({ name: "b" });
