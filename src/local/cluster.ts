@@ -35,6 +35,7 @@ export interface ClusterOptions {
   readonly allocatorTokens?: boolean;
   readonly allocatorAllowedHosts?: string;
   readonly allocatorClientPermissions?: string;
+  readonly matchHistoryLimit?: number;
   readonly gamePorts: PortRange;
   readonly sdkPorts?: PortRange;
   /** Comma-separated. */
@@ -120,6 +121,7 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
         "allocator-client-permissions": options.allocatorClientPermissions,
         "allocator-name": options.nodeAddress ?? "",
         "metrics-port": metricsPort ?? unlessSet(DEFAULT_METRICS_PORT),
+        "match-history-limit": options.matchHistoryLimit,
         "min-port": gamePorts.first,
         "max-port": gamePorts.last,
         "feature-gates": options.featureGates,

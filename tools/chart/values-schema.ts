@@ -1,4 +1,5 @@
 /** Derives values.schema.json from values.yaml. A value has the type of its default unless a rule below narrows it. */
+import { MAX_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 
 /** `helm upgrade --reuse-values` lacks the values that an earlier release did not have, such as `recordOutput`. */
@@ -11,6 +12,7 @@ const MAY_BE_ABSENT = [
   "releaseNamespaceSecrets",
   "minAvailable",
   "recordOutput",
+  "matchHistoryLimit",
   "clearManagedFields",
   "evictionBudget",
   "clientPermissions",
@@ -59,6 +61,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.nodePort$/, { ...PORT, minimum: 0 }],
   [/[pP]ort$/, PORT],
   [/\.additionalPortRanges$/, mapOf({ ...listOf(PORT), minItems: 2, maxItems: 2 })],
+  [/\.matchHistoryLimit$/, { type: "integer", minimum: 0, maximum: MAX_HISTORY_LIMIT }],
   [/\.unallocatedStatusCode$/, { type: "integer", minimum: 200, maximum: 599 }],
   [/\.(initialDelaySeconds|cleanupJobTTL|rateLimit|replicas)$/, { type: "integer", minimum: 0 }],
   [/\.(minAvailable|maxUnavailable)$/, { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]+%$" }],

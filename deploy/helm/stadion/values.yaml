@@ -53,6 +53,8 @@ stadion:
     tolerations: [{operator: Exists}]
   # Keep a failed game's last output in its Pod's status and its GameServerRecord. See docs/reference/ended-servers.md.
   recordOutput: true
+  # How many ended matches the cluster keeps. 0 turns the history off, and deletes it. See docs/reference/match-history.md.
+  matchHistoryLimit: 10000
   # Clear the managedFields of the objects that the controller creates, which makes their updates cheaper. See docs/reference/helm-values.md.
   clearManagedFields: true
   # The field with which the game servers' disruption budget blocks evictions: minAvailable, or maxUnavailable as in Agones,

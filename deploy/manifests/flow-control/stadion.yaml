@@ -175,6 +175,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, get, list]}
+  - {apiGroups: [stadion.dev], resources: [matchhistories], verbs: [create, delete, list, update]}
   - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [get]}
 ---
@@ -199,6 +200,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, patch]}
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [get]}
+  - {apiGroups: [stadion.dev], resources: [matchhistories], verbs: [list]}
 ---
 # Source: stadion/templates/certificates-job.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -966,6 +968,8 @@ spec:
               value: "karpenter.sh/disrupted,karpenter.sh/disruption,ToBeDeletedByClusterAutoscaler,aws-node-termination-handler/rebalance-recommendation,aws-node-termination-handler/scheduled-maintenance"
             - name: LOG_LEVEL
               value: "info"
+            - name: MATCH_HISTORY_LIMIT
+              value: "10000"
             - name: MAX_CREATION_PARALLELISM
               value: "16"
             - name: MAX_DELETION_PARALLELISM

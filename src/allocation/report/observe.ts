@@ -7,6 +7,7 @@ import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { ANNOTATIONS_FULL, fullServerIn } from "#rules/allocation/full-annotations.ts";
 import { type RequestKind, resultOf, targetOf } from "#rules/allocation/recent-requests.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
+import { MATCH_LABEL } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { ACCESS_ENDED, type Call, type CallHint, hasLeft } from "../call.ts";
@@ -16,6 +17,7 @@ import { isForwarded } from "../protocol/forwarded-request.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import type { AllocationMetrics, CountCall } from "./allocation-metrics.ts";
 import { OpenCalls, type RequestResult } from "./open-calls.ts";
+import { type RefusedRequest, refusalLog } from "./refusal-log.ts";
 import { FALLBACK, type ReporterOptions, RequestReporter } from "./request-reporter.ts";
 
 const MAX_NAME_LENGTH = 63;
@@ -48,6 +50,7 @@ export class Observer {
   readonly #calls: OpenCalls | undefined;
   readonly #reporter: RequestReporter;
   readonly #clock: Clock;
+  readonly #logRefusal: (refused: RefusedRequest) => void;
   /** For a request with `loadSeconds`, the outcome of its latest allocation. */
   readonly #loading = new WeakMap<GameServerAllocation, Outcome>();
   #latest: { readonly namespace: string; readonly spec: GameServerAllocationSpec } | undefined;
@@ -63,6 +66,7 @@ export class Observer {
     this.#metrics = metrics;
     this.#reporter = reporter;
     this.#clock = clock;
+    this.#logRefusal = refusalLog(options.log, clock);
     this.#calls = isProcessor ? undefined : new OpenCalls(count, clock);
     this.runnables = this.#calls ? [reporter, this.#calls] : [reporter];
   }
@@ -79,7 +83,12 @@ export class Observer {
     // A load that was interrupted goes on, or was called off. Either way, the call did not lack a server.
     const isInterrupted =
       outcome.type === "unknown" || (outcome.type === "refused" && outcome.failure.info.reason === "SERVER_ENDED");
-    end(this.#resultOf(namespace, spec, (isInterrupted && this.#loading.get(request)) || outcome, call));
+    const result = this.#resultOf(namespace, spec, (isInterrupted && this.#loading.get(request)) || outcome, call);
+    end(result);
+    if (outcome.type === "refused") {
+      const matchId = spec.metadata?.annotations?.[MATCH_LABEL];
+      this.#logRefusal({ namespace, fleet: result?.kind.fleet, matchId, cause: outcome.failure.info.reason });
+    }
     return outcome;
   };
 
@@ -97,6 +106,7 @@ export class Observer {
   /** The request is taken to be like the last one that was read, which belongs to the same burst. */
   readonly refusedUnread = (hint?: CallHint): void => {
     this.#metrics?.overloaded();
+    this.#logRefusal({ cause: "OVERLOADED" });
     if (!this.#latest || !this.#calls) return;
     const { namespace, spec } = this.#latest;
     const kind = { ...refused("Overloaded", spec), ...(hint?.next === "url" && { passedOn: true }) };

@@ -19,6 +19,8 @@ export type Outcome =
   /** It may have finished or crashed. */
   | "Unknown";
 
+export const OUTCOMES: readonly Outcome[] = ["Completed", "Failed", "Disrupted", "Cancelled", "Unknown"];
+
 /** `group` says who is responsible for the server's end. A match's outcome can differ, and comes from `outcomeOf`. */
 const reason = (group: Outcome, summary: string) => ({ group, summary });
 

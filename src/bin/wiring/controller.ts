@@ -27,6 +27,7 @@ export function controllerOptions(
     workers: config.numWorkers,
     taints: nodeTaints(config),
     consolidateAfterMs: config.consolidateAfter,
+    historyLimit: config.matchHistoryLimit,
     systemNamespace: config.podNamespace,
     pod: {
       version,

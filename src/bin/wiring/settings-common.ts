@@ -12,6 +12,7 @@ import {
   type ClientPermissions,
   parseClientPermissions,
 } from "#api/allocation/permissions.ts";
+import { DEFAULT_HISTORY_LIMIT, MAX_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
 import type { Option } from "#runtime/config.ts";
 import { integer, oneOf, text } from "#runtime/config.ts";
 
@@ -23,6 +24,15 @@ export const commonSettings = {
   "log-level": oneOf(["trace", "debug", "info", "warn", "error"], {
     default: "info",
     help: "minimum log level",
+  }),
+};
+
+export const historySettings = {
+  "match-history-limit": integer({
+    default: DEFAULT_HISTORY_LIMIT,
+    min: 0,
+    max: MAX_HISTORY_LIMIT,
+    help: "how many ended matches the cluster keeps; 0 turns the history off, and deletes it",
   }),
 };
 

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { boolean, duration, integer, number, oneOf, port, text } from "#runtime/config.ts";
-import { apiWaitSettings, commonSettings, engineSettings } from "./settings-common.ts";
+import { apiWaitSettings, commonSettings, engineSettings, historySettings } from "./settings-common.ts";
 import { gamePodSettings, nodeSdkHost } from "./settings-game-pods.ts";
 import { consolidationSettings, taintSettings } from "./settings-nodes.ts";
 
@@ -82,6 +82,7 @@ export const CONTROLLER = {
       min: 1,
       help: "maximum starting (not yet Ready) GameServers per GameServerSet",
     }),
+    ...historySettings,
     ...consolidationSettings,
     ...gamePodSettings,
     "leader-election": boolean({

@@ -5,7 +5,7 @@ import { SDK_PORTS } from "#api/stadion/port-range.ts";
 import { DEFAULT_ALLOCATOR_PORT, DEFAULT_METRICS_PORT, PREFER_DEFAULT_PORT } from "#local/service-endpoints.ts";
 import { ALLOCATOR_HOSTS_HELP, ALLOWED_HOSTS_HELP, allowedHostsOption } from "#net/http/allowed-hosts.ts";
 import { boolean, integer, port, quantity, text } from "#runtime/config.ts";
-import { clientPermissionsOption, commonSettings } from "./settings-common.ts";
+import { clientPermissionsOption, commonSettings, historySettings } from "./settings-common.ts";
 
 const servicePort = (service: string, usual: number) =>
   integer({
@@ -41,6 +41,7 @@ export const CONTROL_PLANE = {
     "max-port": port({ default: 8000, help: "last host port for game servers" }),
     "quick-start": text({ default: undefined, help: "the manifest of a fleet to create at startup" }),
     "num-workers": integer({ default: 64, min: 1, help: "number of workers per controller" }),
+    ...historySettings,
     ...commonSettings,
   },
 };

@@ -1,7 +1,8 @@
-import type { Command } from "commander";
+import { type Command, InvalidArgumentError } from "commander";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CLIENT_PERMISSIONS_HELP, parseClientPermissions } from "#api/allocation/permissions.ts";
+import { DEFAULT_HISTORY_LIMIT, MAX_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
 import { SDK_PORTS } from "#api/stadion/port-range.ts";
 import { type Cluster, openCluster } from "#local/cluster.ts";
 import type { DataFolder } from "#local/data-folder.ts";
@@ -11,7 +12,7 @@ import { listenForStop, type StopListener } from "#local/stop-requests.ts";
 import { ALLOCATOR_HOSTS_HELP, ALLOWED_HOSTS_HELP, parseAllowedHosts } from "#net/http/allowed-hosts.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { amount, hostAddress, port, portRange, readableBy } from "../arguments.ts";
+import { amount, hostAddress, port, portRange, readableBy, wholeNumber } from "../arguments.ts";
 import type { Session } from "../session.ts";
 import { countMatches, stoppingLine } from "../start/count-matches.ts";
 import { describeEvent } from "../start/describe-event.ts";
@@ -28,6 +29,7 @@ interface StartOptions {
   readonly allocatorAllowedHosts?: string;
   readonly allocatorClientPermissions?: string;
   readonly metricsPort?: number;
+  readonly matchHistoryLimit?: number;
   readonly nodeAddress?: string;
   readonly nodeCpu?: string;
   readonly nodeMemory?: string;
@@ -94,6 +96,11 @@ export function addStart(program: Command, session: Session, installation: Insta
     )
     .option("--sdk-allowed-hosts <names>", ALLOWED_HOSTS_HELP, readableBy(parseAllowedHosts))
     .option(
+      "--match-history-limit <count>",
+      `how many ended matches to keep; ${DEFAULT_HISTORY_LIMIT} by default; 0 turns the history off, and deletes it`,
+      historyLimit,
+    )
+    .option(
       "--feature-gates <query>",
       "feature gates, such as 'PlayerTracking=true&CountsAndLists=false'",
       readableBy(parseFeatureGates),
@@ -109,6 +116,11 @@ Examples:
   npx stadion --data-dir ~/clusters/test start --api-port 0 --no-quick-start`,
     )
     .action((options: StartOptions) => start(session, options, installation));
+}
+
+function historyLimit(text: string): number {
+  if (wholeNumber(text) > MAX_HISTORY_LIMIT) throw new InvalidArgumentError(`It must be at most ${MAX_HISTORY_LIMIT}.`);
+  return Number(text);
 }
 
 async function start(session: Session, options: StartOptions, installation: Installation): Promise<void> {

@@ -4,11 +4,13 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
+import { MATCHHISTORIES } from "#api/endings/history.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { order } from "#api/meta/object-order.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { isForbidden, isUnavailable, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
+import { listAll } from "#kube/list-all.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
@@ -18,6 +20,7 @@ import { isInMatch } from "#rules/match/read.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
 import { decideMatchEnd, type MatchEnd, timeText } from "./decide-match-end.ts";
+import { describeGap, type HistoryReport, reportOf } from "./match-history.ts";
 
 export interface MatchName {
   readonly namespace: string;
@@ -55,25 +58,32 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
     recordedEndings(source, namespace),
     loggedMatches(source),
   ]);
-  const current = answer === "unavailable" ? undefined : answer;
+  const known = answer === "unavailable" ? undefined : answer;
+  // The history may be large, so it is read only for an ID whose end the service does not know.
+  const isKnown = known && (known.state !== "Ended" || known.outcome !== "Unknown");
+  const past = isKnown ? undefined : await pastMatches(source, namespace, matchId);
   const running = answer === "unavailable" ? await hostedMatches(source, namespace, label) : [];
   const logged = [...running, ...allLogged].filter(
     (each) => each.namespace === namespace && each.matchLabels.includes(label),
   );
   const endings = records.map(({ ending }) => ending);
   const failures = endings.filter((each) => isOfMatch(each, label));
-  const traces = [...logged.map(traceOfLog), ...failures.map(traceOfRecord)]
+  const traces = [...logged.map(traceOfLog), ...failures.map(traceOfRecord), ...(past?.matches ?? [])]
     .filter((each) => !fleet || each.fleet === fleet)
     .sort((a, b) => order(b.startedAt ?? "", a.startedAt ?? ""));
-  const trace = current ?? traces[0];
-  if (!trace) throw notFound(source, namespace, matchId);
+  const trace: Trace | undefined = known ?? traces[0];
+  if (!trace) throw notFound(namespace, matchId);
+  const stored = past?.matches.find(({ matchUid }) => matchUid === trace.matchUid);
+  const current = stored && (!known || stored.outcome !== "Unknown") ? stored : known;
+  const gap = trace === stored && past?.gaps.find(({ to }) => to > stored.endedAt);
+  if (gap) source.warn(`the ID may have a later match, because ${describeGap(gap)}`);
   const other = traces.find((each) => each.fleet && trace.fleet && each.fleet !== trace.fleet);
   if (other)
     source.warn(`this is the match of fleet ${trace.fleet}. For another with this ID, add --fleet ${other.fleet}`);
   const { gameServerName, matchUid, startedAt } = trace;
   const ending =
-    trace === current && trace.state !== "Ended" ? undefined : endings.find((each) => isEndOf(trace, label, each));
-  const state = ending ? "Ended" : trace.state;
+    trace === known && trace.state !== "Ended" ? undefined : endings.find((each) => isEndOf(trace, label, each));
+  const state = ending || stored ? "Ended" : trace.state;
   const log = logged.find((each) => each.matchUid === matchUid);
   return {
     namespace,
@@ -160,6 +170,16 @@ async function loggedMatches({ agent, warn }: Source): Promise<readonly LoggedMa
   });
 }
 
+/** What the history has about an ID. */
+async function pastMatches(source: Source, namespace: string, matchId: string): Promise<HistoryReport> {
+  const pages = await optional(
+    source,
+    "MatchHistories",
+    listAll(source.client, MATCHHISTORIES, { namespace, limit: 200 }),
+  );
+  return reportOf(pages, { since: 0, matchId });
+}
+
 const traceOfLog = (match: LoggedMatch): Trace => ({
   ...match,
   state: match.end ? "Ended" : "Running",
@@ -174,10 +194,8 @@ const traceOfRecord = ({ gameServerName, gameServerUID, matchUid, fleetName, mat
   startedAt: matchStartedAt,
 });
 
-function notFound({ isLocal }: Source, namespace: string, matchId: string): StadionError {
-  const kept = isLocal
-    ? "The last 500 matches are kept for up to 7 days."
-    : `An ended match is known for up to an hour, and a failed one for up to 7 days. For older ones, search the controller's log for ${matchLabelOf(matchId)}.`;
+function notFound(namespace: string, matchId: string): StadionError {
+  const kept = "To see how far back the history goes, run: stadion match list --ended --since 720h";
   return new StadionError("Refused", `found no match ${oneLine(matchId)} in namespace ${namespace}. ${kept}`);
 }
 

@@ -45,6 +45,7 @@ import { snapshotCollector } from "./snapshot-collector.ts";
 export interface ControlPlaneOptions extends ServiceSettings {
   readonly apiPort: number;
   readonly numWorkers: number;
+  readonly matchHistoryLimit?: number;
   readonly featureGates: string;
   /** A manifest file whose objects are created if they are missing. */
   readonly quickStart?: string;
@@ -84,6 +85,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     addressSetting: config.allocatorName,
     resolveService: localServiceResolver(client),
     workers: config.numWorkers,
+    historyLimit: config.matchHistoryLimit,
     metrics: {
       queues: workQueueMetrics(registry),
       caches: cacheMetrics(registry),

@@ -119,6 +119,7 @@ export function notPermitted(metrics: string, program: Program): readonly string
         "configmaps",
         "controllerrevisions",
         "gameserverrecords",
+        "matchhistories",
       ].includes(resource ?? "")
         ? ["list"]
         : ["list", "watch"];

@@ -37,6 +37,9 @@ env:
   {{- if eq (toString .Values.stadion.recordOutput) "false" }}
   RECORD_OUTPUT: false
   {{- end }}
+  {{- if not (kindIs "invalid" .Values.stadion.matchHistoryLimit) }}
+  MATCH_HISTORY_LIMIT: {{ int .Values.stadion.matchHistoryLimit }}
+  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_CREATION_PARALLELISM: {{ $values.maxCreationParallelism }}
   MAX_DELETION_PARALLELISM: {{ $values.maxDeletionParallelism }}

@@ -31,6 +31,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, get, list]}
+  - {apiGroups: [stadion.dev], resources: [matchhistories], verbs: [create, delete, list, update]}
   - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
   {{- if eq $agones.cloudProduct "auto" }}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [get]}
@@ -68,6 +69,7 @@ rules:
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, patch]}
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [get]}
+  - {apiGroups: [stadion.dev], resources: [matchhistories], verbs: [list]}
   {{- if include "stadion.tokens" (list . "enabled") }}
   - {apiGroups: [stadion.dev], resources: [allocatortokens], verbs: [list, watch]}
   {{- end }}

@@ -6,11 +6,13 @@ import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { onTestFinished, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { MATCHHISTORIES } from "#api/endings/history.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { unlessDeleted } from "#api/meta/status.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { outcomeOf } from "#rules/endings/match-outcome.ts";
 import { MAX_HOLD_MS } from "#rules/match/decide-match.ts";
+import { endInHistory, entriesOf, viewOf } from "#rules/match/history.ts";
 import { matchMetadata } from "#rules/match/names.ts";
 import { type MatchName, openMatchEnds } from "#tests/controller-harness/match-ends.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
@@ -50,6 +52,8 @@ interface Match {
   readonly hasStoredUid: boolean;
   /** Set when the match ends. */
   way?: Way;
+  /** Whether the controller ran from before its end until its Pod had stopped. */
+  wasWatched?: boolean;
   /** The replicas whose backend has learned the outcome, and stopped polling. */
   readonly closedAt: Set<ShakyReplica>;
   /** The replicas whose watch has stalled since the end. They cannot know that a correction is on its way. */
@@ -96,6 +100,7 @@ class Run {
     if (lacksController) await world.stopControllers();
     this.#history.push(`${way}${lacksController ? " without a controller" : ""}`);
     match.way = way;
+    match.wasWatched = !lacksController;
     for (const shaky of this.#shaky) shaky.isFragile = true;
     await this.#end(match.name, way);
     for (const shaky of this.#shaky) shaky.isFragile = false;
@@ -126,6 +131,21 @@ class Run {
     await this.#cluster.world.pass(RECOVERY_MS, RECOVERY_MS / 2);
     for (const shaky of this.#shaky)
       for (const match of this.#matches) this.#expect(!!(await this.#learn(match, shaky)), match, "it is still open");
+  }
+
+  /** No entry is wrong, and no match has two. */
+  async checkHistory(): Promise<void> {
+    const pages = await this.#cluster.world.all(MATCHHISTORIES);
+    let found = 0;
+    for (const match of this.#matches) {
+      const query = { namespace: "default", fleet: "", matchId: "", world: "", ...match.name };
+      const ended = endInHistory(entriesOf(pages), query);
+      if (ended) this.#judge(match, undefined, "the history", outcomeOf(ended.cause));
+      else this.#expect(!match.wasWatched || viewOf(pages, 0).gaps.length > 1, match, "the history lacks it");
+      if (ended) found++;
+    }
+    assert.equal(viewOf(pages, 0).ends.length, found, `an entry is of no match, after: ${this.#history.join("; ")}`);
+    assert(found > this.#matches.length / 2, `the history has only ${found} matches`);
   }
 
   repair(): void {
@@ -274,12 +294,13 @@ test.each(runs)("every end is told, never early, and with its true outcome or Un
   // The informers' backoff has jitter.
   const jitter = vi.spyOn(Math, "random").mockImplementation(seededRandom(each.seed + 1));
   onTestFinished(() => jitter.mockRestore());
-  const cluster = await openMatchEnds({ reuse: { maxMatches: 20 } }, { seed: each.seed });
+  const cluster = await openMatchEnds({ reuse: { maxMatches: 20 } }, { seed: each.seed, history: each.seed % 2 === 0 });
   const run = new Run(cluster, each.seed, await cluster.replica());
   try {
     await run.start();
     for (const way of each.ways) await run.play(way);
     await run.finish();
+    if (each.seed % 2 === 0) await run.checkHistory();
   } finally {
     run.repair();
   }

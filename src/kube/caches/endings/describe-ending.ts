@@ -58,7 +58,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     run: server.spec.reuse && run,
     fleetName: labels?.[FLEET_LABEL] || undefined,
     gameServerSetName: labels?.[GAMESERVERSET_LABEL],
-    revision: set && revisionOf(set, fleet),
+    revision: set && revisionOf(set.metadata.name, fleet),
     templateHash: set && hashOf(set),
     nodeName: server.status?.nodeName || pod?.spec.nodeName,
     reason,
@@ -108,7 +108,8 @@ export function endingMessage(server: GameServer, pod: Pod | undefined): string 
   return message?.slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
 }
 
-function revisionOf({ metadata: { name } }: GameServerSet, fleet: Fleet | undefined): number | undefined {
+/** The revision of the set with this name, if the fleet's status has it. */
+export function revisionOf(name: string | undefined, fleet: Fleet | undefined): number | undefined {
   const rollout = fleet?.status?.rollout;
   if (rollout?.gameServerSet === name) return rollout?.revision;
   return rollout?.stableGameServerSet === name

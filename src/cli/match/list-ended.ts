@@ -1,0 +1,62 @@
+/** `match list --ended`. */
+import { formatDuration } from "#api/meta/duration.ts";
+import type { JsonObject } from "#api/meta/json.ts";
+import { oneLine } from "#api/meta/printable.ts";
+import { isNotFound } from "#api/meta/status.ts";
+import { timeText } from "#api/meta/time.ts";
+import {
+  describeGap,
+  type HistoryFilter,
+  type HistoryTotals,
+  type PastMatch,
+  readHistory,
+  reportOf,
+} from "#diagnosis/ends/match-history.ts";
+import { StadionError } from "#operations/errors.ts";
+import { formatted, type OutputFormat, textTable } from "../output.ts";
+import type { Session } from "../session.ts";
+
+const COLUMNS: Readonly<Record<string, (match: PastMatch) => string | number | undefined>> = {
+  ID: ({ matchId }) => matchId,
+  SERVER: ({ gameServerName }) => gameServerName,
+  REVISION: ({ revision }) => revision,
+  STARTED: ({ startedAt }) => startedAt && timeText(Date.parse(startedAt)),
+  DURATION: ({ durationSeconds }) =>
+    durationSeconds === undefined ? undefined : formatDuration(durationSeconds * 1000),
+  OUTCOME: ({ outcome }) => outcome,
+  CAUSE: ({ endCause }) => endCause,
+  STOP: ({ stopResult, stopFailure }) => (stopFailure ? `${stopResult}: ${stopFailure}` : stopResult),
+};
+
+export async function listEnded(
+  session: Session,
+  namespace: string,
+  filter: HistoryFilter,
+  output: OutputFormat,
+): Promise<void> {
+  await using connection = session.connect();
+  const pages = await readHistory(connection.client, namespace).catch((cause: unknown) => {
+    if (!isNotFound(cause)) throw cause;
+    throw new StadionError("Refused", "this cluster keeps no history of matches, which needs Stadion 0.13.0", {
+      cause,
+    });
+  });
+  const report = reportOf(pages, filter);
+  const { matches, totals, gaps, until } = report;
+  if (!until) session.warn(`namespace ${namespace} has no history. No match has ended there, or the history is off`);
+  for (const gap of gaps) session.warn(describeGap(gap));
+  if (output !== "table") return session.terminal.out(await formatted(report as unknown as JsonObject, output));
+  const rows = matches.map((match) =>
+    Object.values(COLUMNS).map((cell) => oneLine(`${cell(match) ?? ""}`) || "<none>"),
+  );
+  if (rows.length > 0) session.terminal.out(`${textTable(Object.keys(COLUMNS), rows)}\n`);
+  session.terminal.out(describeTotals(totals, filter.since));
+  if (until) session.terminal.out(`The history was last written at ${timeText(Date.parse(until))}.`);
+}
+
+function describeTotals({ matches, atLeast, outcomes, failedStops }: HistoryTotals, since: number): string {
+  const parts = Object.entries(outcomes).flatMap(([outcome, count]) => (count > 0 ? `${count} ${outcome}` : []));
+  const count = `${atLeast ? "At least " : ""}${matches} ${matches === 1 ? "match" : "matches"}`;
+  const stops = failedStops > 0 ? ` Failed stops: ${failedStops}.` : "";
+  return `${count} ended since ${timeText(since)}${parts.length > 0 ? ": " : ""}${parts.join(", ")}.${stops}`;
+}
