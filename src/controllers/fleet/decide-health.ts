@@ -6,7 +6,7 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { lacksNodes, reportedRefusal, startProblemWith } from "#rules/fleet/diagnose.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
-import { describeProblem } from "#rules/fleet/start-messages.ts";
+import { describeProblem, withoutRetry } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
@@ -118,7 +118,7 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
   const patienceMs = probationPassed ? STUCK_MS - sinceLastStart : 0;
   const isExcused = patienceMs > 0 || (fits && lacksNodes(current));
   const problem = isExcused ? failureOf(current) : troubleOf(current);
-  const trouble = isReopening(fleet, rollout) ? undefined : (withLockAdvice(problem, fleet, sets) ?? suspicion);
+  const trouble = isReopening(fleet, rollout) ? undefined : (withAdvice(problem, fleet, sets) ?? suspicion);
 
   const probation = probationMs(fleet, current);
   const isRestored = rollout.restoredRevision !== undefined;
@@ -150,10 +150,14 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
 /** True while a fleet that was at zero gives its current revision time to start. `decideFromZero` judges its problems. */
 export const isReopening = ({ spec }: Fleet, { fromZero }: RolloutStatus): boolean => !!fromZero && !!spec.replicas;
 
-/** Names the remedy if the problem may be a lock that the old servers hold, which looks the same as a broken build. */
-function withLockAdvice(problem: string | undefined, { spec }: Fleet, sets: Sets): string | undefined {
+/**
+ * Names the remedy if the problem may be a lock that the old servers hold, which looks the same as a broken build. A revision
+ * that runs alone meets no lock, and is not tried again once the fallback returns.
+ */
+function withAdvice(problem: string | undefined, { spec }: Fleet, sets: Sets): string | undefined {
   const { current, fallback, rollout } = sets;
-  if (!problem || rollout.alone || !isServing(fallback) || lacksNodes(current) || spec.strategy?.canary) return problem;
+  if (problem && rollout.alone) return fallback ? withoutRetry(problem) : problem;
+  if (!problem || !isServing(fallback) || lacksNodes(current) || spec.strategy?.canary) return problem;
   if (spec.replicas !== 1 && failureOf(current)) return problem;
   return `${problem}; if a new server cannot start until an old one has stopped, use the strategy Recreate`;
 }

@@ -134,6 +134,7 @@ describe("the old build returns after the new game has exited, and stays alone",
   ])("if the new one %s", async (build, seconds, turnMs) => {
     const { traffic, games, stateAfter, release, endMatch, restartController } = await waiting(build);
     expect(await stateAfter(endMatch(), seconds, turnMs)).toEqual(["Blocked", "good"]);
+    expect((await traffic.rollout()).message).not.toContain("retrying");
     expect(await stateAfter(restartController(), 700, 50_000)).toEqual(["Blocked", "good"]);
     await stateAfter(traffic.request());
     expect(await stateAfter(endMatch())).toEqual(["Blocked", "good"]);

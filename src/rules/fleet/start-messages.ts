@@ -30,6 +30,9 @@ export function describeProblem(problem: StartProblem): string {
   return `${withServer(problem)}; retrying ${problem.retrySeconds === 0 ? "at once" : "with back-off"}`;
 }
 
+/** A message of `describeProblem`, for servers that are no longer tried. */
+export const withoutRetry = (message: string): string => message.replace(/; retrying (at once|with back-off)$/, "");
+
 /** Has the current delay, if there is one. */
 export const describeRetry = (problem: StartProblem): string =>
   problem.retrySeconds ? `${withServer(problem)}; retrying every ${problem.retrySeconds} s` : describeProblem(problem);
