@@ -89,6 +89,20 @@ it("sends a 410 ERROR event when the resource version is too old", async () => {
   expect(await watch.next()).toBeUndefined();
 });
 
+it.each(["", "&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"])(
+  "sends a 504 ERROR event for a resource version that it has not reached %s",
+  async (more) => {
+    const server = await startTestServer();
+    const ahead = Number(await versionOf(server)) + 1000;
+    const watch = await server.watch(`${MAPS}?watch=true&resourceVersion=${ahead}${more}`);
+    expect(await watch.next()).toMatchObject({
+      type: "ERROR",
+      object: { code: 504, reason: "Timeout", details: { causes: [{ reason: "ResourceVersionTooLarge" }] } },
+    });
+    expect(await watch.next()).toBeUndefined();
+  },
+);
+
 it("ends a watch that falls too far behind with 410", async () => {
   const server = await startTestServer({ history: 5 });
   const watch = await server.watch(`${MAPS}?watch=true&resourceVersion=${await versionOf(server)}`);

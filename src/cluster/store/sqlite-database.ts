@@ -97,7 +97,7 @@ export class SqliteDatabase {
   readonly #slice: StatementSync;
 
   /** Opens or creates the database in `folder` with an exclusive lock. Throws `StoreError`. */
-  constructor(folder: string) {
+  constructor(folder: string, minRevision = 0) {
     this.#folder = folder;
     this.#path = join(folder, databaseFile);
     let db: DatabaseSync | undefined;
@@ -125,7 +125,7 @@ export class SqliteDatabase {
       );
       this.#slice = db.prepare("SELECT id, key, revision, value FROM objects WHERE id > ? ORDER BY id LIMIT ?");
       const known = typeof marker === "object" ? marker.reserved : 0;
-      this.firstRevision = Math.max(this.#state.revision, this.#state.reserved, known) + 1;
+      this.firstRevision = Math.max(this.#state.revision, this.#state.reserved, known, minRevision - 1) + 1;
       this.commit([], this.firstRevision);
       this.#checkpoint();
     } catch (error) {

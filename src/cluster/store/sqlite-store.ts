@@ -9,6 +9,8 @@ import { type Store, type StoredRow, StoreError, type StoreWrite } from "./store
 export interface SqliteStoreOptions {
   readonly log: Logger;
   readonly clock?: Clock;
+  /** The lowest `firstRevision`. */
+  readonly minRevision?: number;
   /** For tests: every commit takes this many milliseconds longer. */
   readonly delayCommitMs?: number;
 }
@@ -22,8 +24,8 @@ const slowCommitMs = 1_000;
  * Rejects with `StoreError`: in use, too new, read-only or damaged. A commit cut short by a crash was never confirmed and is dropped.
  */
 export async function openSqliteStore(folder: string, options: SqliteStoreOptions): Promise<Store> {
-  const { log, clock = systemClock, delayCommitMs = 0 } = options;
-  const workerData: WorkerOptions = { folder, delayCommitMs };
+  const { log, clock = systemClock, minRevision = 0, delayCommitMs = 0 } = options;
+  const workerData: WorkerOptions = { folder, minRevision, delayCommitMs };
   // In a bundled build, the worker's bundle is in the same folder.
   const program = new URL(`./sqlite-worker${extname(import.meta.url)}`, import.meta.url);
   const thread = new Thread(new Worker(program, { workerData, execArgv: [] }));

@@ -5,6 +5,7 @@ import { type StoredRow, StoreError, type StoreErrorCode, type StoreWrite } from
 
 export interface WorkerOptions {
   readonly folder: string;
+  readonly minRevision: number;
   /** Extra milliseconds per commit, to simulate a slow disk. */
   readonly delayCommitMs: number;
 }
@@ -30,7 +31,7 @@ export type Reply =
   | { readonly ok: true; readonly value: Opened | Slice | undefined }
   | { readonly ok: false; readonly code: StoreErrorCode; readonly message: string; readonly cause: unknown };
 
-function serve(port: NonNullable<typeof parentPort>, { folder, delayCommitMs }: WorkerOptions): void {
+function serve(port: NonNullable<typeof parentPort>, { folder, minRevision, delayCommitMs }: WorkerOptions): void {
   let database: SqliteDatabase | undefined;
   const opened = (): SqliteDatabase => {
     if (!database) throw new StoreError("StoreWriteFailed", `${folder} is not open`);
@@ -43,7 +44,7 @@ function serve(port: NonNullable<typeof parentPort>, { folder, delayCommitMs }: 
   const handle = (request: Request): Opened | Slice | undefined => {
     switch (request.op) {
       case "open":
-        database = new SqliteDatabase(folder);
+        database = new SqliteDatabase(folder, minRevision);
         return { firstRevision: database.firstRevision, discardedFrames: database.discardedFrames };
       case "slice":
         return opened().slice(request.after, request.limit);

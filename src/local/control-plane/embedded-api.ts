@@ -41,9 +41,20 @@ export interface EmbeddedApi {
 /** Events and Leases are acknowledged before they are on disk, so a crash may lose their last second. */
 const volatile = new Set(["/events", "coordination.k8s.io/leases"]);
 
-/** Opens the store of a data folder, in a thread of its own. Rejects with `StoreError`. */
+/** More than the store commits. Versions keep within 15 digits for 3,000 years. */
+const REVISIONS_PER_MS = 10;
+
+/**
+ * Opens the store of a data folder, in a thread of its own. Rejects with `StoreError`.
+ *
+ * Revisions start from the time, and so above those of any store that this one has replaced. A watch that resumes from such a store
+ * is then too old, and cannot be mistaken for one of this store.
+ */
 export const openStore = (dataDir: string, options: { readonly clock: Clock; readonly log: Logger }): Promise<Store> =>
-  openSqliteStore(join(dataDir, "store"), options);
+  openSqliteStore(join(dataDir, "store"), {
+    ...options,
+    minRevision: Math.floor(options.clock.now()) * REVISIONS_PER_MS,
+  });
 
 /** Puts the API server of a data folder on its store. Its listeners serve once it is ready. Rejects with `StoreError`. */
 export async function openEmbeddedApi(options: EmbeddedApiOptions): Promise<EmbeddedApi> {

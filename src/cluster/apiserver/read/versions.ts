@@ -1,6 +1,6 @@
 /** `resourceVersion` and `resourceVersionMatch` of reads. */
 import { type FieldError, forbidden, invalid, notSupported } from "#api/meta/field.ts";
-import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
+import { badRequest, invalidObject, type StatusError, statusError } from "#api/meta/status.ts";
 
 export type VersionMatch = "Exact" | "NotOlderThan";
 
@@ -41,8 +41,11 @@ export function wantedVersion(query: URLSearchParams): WantedVersion | undefined
 
 /** Refuses a version that does not exist yet, so that the client tries again. */
 export function checkNotAhead(wanted: number, current: number): void {
-  if (wanted <= current) return;
-  throw statusError("Timeout", `Too large resource version: ${wanted}, current: ${current}`, {
+  if (wanted > current) throw tooLarge(wanted, current);
+}
+
+export function tooLarge(wanted: number, current: number): StatusError {
+  return statusError("Timeout", `Too large resource version: ${wanted}, current: ${current}`, {
     causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }],
     retryAfterSeconds: 1,
   });

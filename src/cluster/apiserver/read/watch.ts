@@ -3,7 +3,7 @@ import type { WatchFrame } from "#api/meta/exchange.ts";
 import { forbidden, invalid } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
-import { invalidObject } from "#api/meta/status.ts";
+import { invalidObject, type StatusError } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type Change, type Objects, RevisionExpired, type StoredObject } from "../../store/objects.ts";
 import { booleanParameter, integerParameter } from "../request/options.ts";
@@ -11,7 +11,7 @@ import { keyOf, type ServedResource } from "../resources/served-resource.ts";
 import { ownFrame, selectedEvent, storedFrame } from "./frames.ts";
 import { selectStored } from "./list.ts";
 import { type Selection, selectionOf } from "./selection.ts";
-import { expired, wantedVersion } from "./versions.ts";
+import { expired, tooLarge, wantedVersion } from "./versions.ts";
 import { WatchInbox, type WatchInboxOptions } from "./watch-inbox.ts";
 
 const BOOKMARK_EVERY_MS = 60_000;
@@ -35,7 +35,7 @@ export interface EventForm {
   readonly bookmark: (revision: number, endsInitial: boolean) => JsonObject;
 }
 
-/** Opens a watch: from now on nothing is missed. Throws BadRequest or Invalid; a version that is too old is an ERROR event. */
+/** Opens a watch: from now on nothing is missed. Throws BadRequest or Invalid; a version that is too old or too large is an ERROR event. */
 export function openWatch(
   watching: Watching,
   resource: ServedResource,
@@ -51,6 +51,8 @@ export function openWatch(
   const wanted = wantedVersion(query);
   const seconds = integerParameter(query, "timeoutSeconds") || DEFAULT_SECONDS * (1 + random());
   const revision = objects.revision(resource.collection);
+  // No replica can be ahead of this store, so the version is that of a store that has been replaced.
+  if (wanted && wanted.revision > revision) return refusal(tooLarge(wanted.revision, revision));
   const fromState = initial ?? !wanted?.revision;
   const place = resource.definition.namespaced ? (namespace ?? selection.namespace) : undefined;
   const pinned = selection.name !== undefined && (place !== undefined || !resource.definition.namespaced);
@@ -66,7 +68,7 @@ export function openWatch(
     source = changes[Symbol.asyncIterator]();
   } catch (error) {
     if (!(error instanceof RevisionExpired)) throw error;
-    return tooOld(wanted?.revision ?? 0, revision);
+    return refusal(expired(`too old resource version: ${wanted?.revision ?? 0} (${revision})`));
   }
   return framesOf({
     state: fromState ? selectStored(objects, resource, namespace, selection) : [],
@@ -146,16 +148,16 @@ async function* framesOf(stream: Stream): AsyncGenerator<readonly WatchFrame[]> 
     }
   } catch (error) {
     if (!(error instanceof RevisionExpired)) throw error;
-    yield [errorFrame(error.message)];
+    yield [errorFrame(expired(error.message))];
   } finally {
     inbox.close();
   }
 }
 
-async function* tooOld(wanted: number, current: number): AsyncGenerator<readonly WatchFrame[]> {
-  yield [errorFrame(`too old resource version: ${wanted} (${current})`)];
+async function* refusal(error: StatusError): AsyncGenerator<readonly WatchFrame[]> {
+  yield [errorFrame(error)];
 }
 
-function errorFrame(message: string): WatchFrame {
-  return ownFrame({ type: "ERROR", object: expired(message).status as unknown as JsonObject });
+function errorFrame({ status }: StatusError): WatchFrame {
+  return ownFrame({ type: "ERROR", object: status as unknown as JsonObject });
 }
