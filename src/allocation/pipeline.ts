@@ -70,6 +70,7 @@ export function pipelineToEngine(
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
   engine.privateSkips.subscribe(observer.skippedPrivate);
+  options.metrics?.follow(options.gameServers);
   const matches = matchService({
     ...options,
     admission: engine.keys.admission,

@@ -9,6 +9,8 @@ const SECONDS = [0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2, 3];
 const NUMBERS = [10, 50, 100, 150, 250, 300];
 
 const CLIENT = "agones_k8s_client";
+const VERBS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
+const ERROR_CODES = ["401", "403", "429", "500", "502", "503", "504", "<error>"];
 
 export function workQueueMetrics(registry: Registry): WorkQueueMetrics {
   const registers = [registry];
@@ -59,7 +61,10 @@ export function workQueueMetrics(registry: Registry): WorkQueueMetrics {
   const worked = histogram("work_duration_seconds", "Seconds taken to process a key");
 
   return {
-    opened: (queue) => void queues.push(queue),
+    opened: (queue) => {
+      if (!queues.some(({ name }) => name === queue.name)) waited.zero({ queue_name: queue.name });
+      queues.push(queue);
+    },
     added: (queue_name) => added.inc({ queue_name }),
     retried: (queue_name) => retried.inc({ queue_name }),
     taken: (queue_name, seconds) => waited.observe({ queue_name }, seconds),
@@ -75,6 +80,8 @@ export function clientMetrics(registry: Registry): ClientMetrics {
     labelNames: ["verb", "status_code"],
     registers,
   });
+  // Prometheus counts no increase for a series' first sample, so the alert would miss the first errors.
+  for (const verb of VERBS) for (const status_code of ERROR_CODES) total.inc({ verb, status_code }, 0);
   const duration = new Histogram({
     name: `${CLIENT}_http_request_duration_seconds`,
     help: "API server request latency in seconds",

@@ -1,6 +1,8 @@
 import { Counter, Gauge, Histogram, type Registry } from "@prometheus-io/client";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
 import { isOverload } from "../failure.ts";
 import type { Outcome } from "../outcome.ts";
@@ -17,6 +19,8 @@ export interface EngineMetrics {
 
 export interface AllocationMetrics extends EngineMetrics {
   readonly clusters: ClusterMetrics;
+  /** Starts the series of each fleet's allocations at zero, when its first server appears. */
+  follow(gameServers: Pick<Informer<GameServer>, "addHandler">): void;
   /** A request was refused as overloaded before it was read. */
   overloaded(): void;
   /** Times a whole request, including validation and remote calls. Call the result at its end. */
@@ -51,6 +55,15 @@ export function callMetric(registry: Registry): CountCall {
   return (result) => calls.inc({ result });
 }
 
+/** The labels of a request with default settings. Prometheus counts no increase for a series' first sample, so these start at zero. */
+const defaultLabels = (fleet_name: string, status: string) => ({
+  cluster_name: NONE,
+  is_multicluster: "false",
+  scheduling_strategy: "Packed",
+  status,
+  fleet_name,
+});
+
 export function createAllocationMetrics(registry: Registry): AllocationMetrics {
   const registers = [registry];
   const labelNames = ["cluster_name", "fleet_name", "is_multicluster", "scheduling_strategy", "status"] as const;
@@ -61,6 +74,22 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
     buckets: [0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2, 3],
     registers,
   });
+  for (const status of ["UnAllocated", "Contention", "error", NONE]) duration.zero(defaultLabels(NONE, status));
+  /** A fleet keeps its series while it has servers, and for good once it has had an allocation. */
+  const fleets = new Map<string, { servers: number; isUsed: boolean }>();
+  const fleetNamed = (name: string) =>
+    fleets.getOrInsertComputed(name, () => {
+      duration.zero(defaultLabels(name, "Allocated"));
+      return { servers: 0, isUsed: false };
+    });
+  const countServer = ({ metadata }: GameServer, change: number): void => {
+    const name = metadata.labels?.[FLEET_LABEL] || NONE;
+    const fleet = fleetNamed(name);
+    fleet.servers += change;
+    if (fleet.servers > 0 || fleet.isUsed) return;
+    fleets.delete(name);
+    duration.remove(defaultLabels(name, "Allocated"));
+  };
   const attempts = new Histogram({
     name: "agones_gameserver_allocations_retry_total",
     help: "Attempts that successful allocations needed",
@@ -90,6 +119,11 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
   });
   return {
     clusters: createClusterMetrics(registry),
+    follow: (gameServers) =>
+      void gameServers.addHandler({
+        add: (server) => countServer(server, 1),
+        delete: (server) => countServer(server, -1),
+      }),
     abandoned: () => abandoned.inc(),
     overloaded: () => overloaded.inc(),
     succeeded: (count) => attempts.observe(count),
@@ -105,7 +139,9 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
       return (outcome) => {
         if (outcome.type === "allocated") {
           const { source, metadata, replayed } = outcome.response.status ?? {};
-          stop({ status: "Allocated", fleet_name: (source === "local" && metadata?.labels?.[FLEET_LABEL]) || NONE });
+          const fleet_name = (source === "local" && metadata?.labels?.[FLEET_LABEL]) || NONE;
+          fleetNamed(fleet_name).isUsed = true;
+          stop({ status: "Allocated", fleet_name });
           if (replayed) replays.inc();
           return;
         }

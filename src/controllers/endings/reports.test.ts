@@ -1,6 +1,7 @@
 import { Registry } from "@prometheus-io/client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { END_REASONS } from "#api/endings/end-reason.ts";
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
@@ -148,7 +149,10 @@ test("waits for the exit throughout a long grace period, and reads it from the P
   pods.lister.set("default/a", pod("a", exited(137)));
   pods.remove("a");
   expect(ended).toMatchObject([{ ending: { reason: "Completed", exitCode: 137, stopFailure: "Killed" } }]);
-  expect((await registry.getMetricsAsJSON())[1]?.values).toMatchObject([{ value: 1, labels: { failure: "Killed" } }]);
+  expect((await registry.getMetricsAsJSON())[1]?.values).toMatchObject([
+    { value: 0, labels: { failure: "Crashed" } },
+    { value: 1, labels: { failure: "Killed" } },
+  ]);
 });
 
 describe("if the watch of servers is behind that of Pods, as after an etcd restore", () => {
@@ -224,7 +228,10 @@ test("10,000 crashes give 10,000 log lines and one metric series, which expires 
   }
   const series = async () => (await registry.getMetricsAsJSON())[0]?.values;
   expect([lines.length, clock.pending]).toEqual([10_000, 0]);
-  expect(await series()).toMatchObject([{ value: 10_000, labels: { reason: "Crashed", in_match: "false" } }]);
+  expect(await series()).toHaveLength(2 * Object.keys(END_REASONS).length);
+  expect((await series())?.filter(({ value }) => value > 0)).toMatchObject([
+    { value: 10_000, labels: { reason: "Crashed", in_match: "false" } },
+  ]);
   await clock.advance(600_000);
   prune();
   expect(await series()).toEqual([]);

@@ -1,5 +1,5 @@
 import { Counter, Gauge, type Registry } from "@prometheus-io/client";
-import { END_REASONS, isFailedMatch } from "#api/endings/end-reason.ts";
+import { END_REASONS, isFailedMatch, STOP_FAILURES } from "#api/endings/end-reason.ts";
 import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type FleetSeries, NO_FLEET } from "./fleet-series.ts";
@@ -23,7 +23,17 @@ export function endingMetrics(registry: Registry, { endings, clock }: EndingMetr
     labelNames: ["fleet_name", "namespace", "failure"],
     registers: [registry],
   });
-  // Prometheus counts no increase for a series' first sample, so an alert on the counter would miss the first failure.
+  series.startAtZero(
+    counter,
+    Object.entries(END_REASONS).flatMap(([reason, { group }]) =>
+      ["true", "false"].map((in_match) => ({ reason, outcome: group, in_match })),
+    ),
+  );
+  series.startAtZero(
+    failedStops,
+    Object.keys(STOP_FAILURES).map((failure) => ({ failure })),
+  );
+  // An alert on the counter would miss a failure before the controller's first scrape.
   const lastFailure = new Gauge({
     name: "stadion_last_failed_match_timestamp_seconds",
     help: "When the controller last saw a match of the fleet fail",

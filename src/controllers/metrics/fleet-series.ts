@@ -1,3 +1,4 @@
+import type { Counter } from "@prometheus-io/client";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -36,6 +37,8 @@ interface Tracked {
   seenAt: number;
   /** Each metric's label sets, by their values. */
   readonly series: Map<Metric, Map<string, FleetLabels>>;
+  /** The counters whose series have been set to zero. */
+  readonly started: Set<Counter>;
 }
 
 /** Keeps a fleet's series until the Fleet and its servers have been gone for a while. Those of standalone servers stay. */
@@ -52,10 +55,30 @@ export class FleetSeries {
 
   /** Returns the metric's series with these labels, and ties it to its fleet. */
   of<L extends FleetLabels, Series>(metric: Metric & { labels(labels: NoInfer<L>): Series }, labels: L): Series {
-    const tracked = this.#fleets.getOrInsertComputed(keyOf(labels), () => ({ seenAt: 0, series: new Map() }));
+    const tracked = this.#fleets.getOrInsertComputed(keyOf(labels), () => ({
+      seenAt: 0,
+      series: new Map(),
+      started: new Set(),
+    }));
     tracked.seenAt = this.#sources.clock.monotonic();
     tracked.series.getOrInsertComputed(metric, () => new Map()).set(Object.values(labels).join(), labels);
     return metric.labels(labels);
+  }
+
+  /**
+   * Gives each fleet these series of a counter as soon as it appears. Prometheus counts no increase for a series' first sample, so
+   * it would otherwise miss the first event of each kind.
+   */
+  startAtZero(counter: Counter, kinds: readonly Readonly<Record<string, string>>[] = [{}]): void {
+    const start = (fleet: FleetLabels): void => {
+      if (this.#fleets.get(keyOf(fleet))?.started.has(counter)) return;
+      for (const kind of kinds) this.of(counter, { ...kind, ...fleet }).inc(0);
+      this.#fleets.get(keyOf(fleet))?.started.add(counter);
+    };
+    this.#sources.fleets.addHandler({
+      add: ({ metadata: { name = "", namespace = "" } }) => start({ fleet_name: name, namespace }),
+    });
+    this.#sources.gameServers.addHandler({ add: (server) => start(fleetLabelsOf(server)) });
   }
 
   /** Sets every series of a gauge to 0, before it is counted again. */

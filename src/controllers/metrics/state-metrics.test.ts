@@ -2,7 +2,7 @@ import { Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVER_STATES, type GameServer, type GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { controllerOf, controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
@@ -147,15 +147,17 @@ test("gameservers_total counts only state changes, by the new state", async () =
   gameServers.put(inFleet("a", "Creating"));
   gameServers.put(inFleet("a", "Creating"));
   gameServers.put(inFleet("a", "Ready"));
-  expect(await scrape("gameservers_total")).toEqual(['{type="Ready",fleet_name="arena",namespace="default"} 1']);
+  expect((await scrape("gameservers_total")).filter((line) => !line.endsWith(" 0"))).toEqual([
+    '{type="Ready",fleet_name="arena",namespace="default"} 1',
+  ]);
 });
 
-test("gameservers_total has a fleet's failure series before its first failure", async () => {
+test("gameservers_total has all of a fleet's series before its first failure", async () => {
   const { fleets, gameServers, scrape } = setUp();
-  const series = (unhealthy: number) => [
-    `{type="Unhealthy",fleet_name="arena",namespace="default"} ${unhealthy}`,
-    '{type="Error",fleet_name="arena",namespace="default"} 0',
-  ];
+  const series = (unhealthy: number) =>
+    GAMESERVER_STATES.map(
+      (type) => `{type="${type}",fleet_name="arena",namespace="default"} ${type === "Unhealthy" ? unhealthy : 0}`,
+    );
   fleets.put(fleetOf("arena", 1));
   expect(await scrape("gameservers_total")).toEqual(series(0));
   gameServers.put(inFleet("a", "Ready"));
@@ -470,4 +472,23 @@ test("held seats are a gauge, and only expiries after the start are counted", as
     'stadion_seats_expired_total{fleet_name="arena",namespace="default"} 2',
     'stadion_seats_held{fleet_name="arena",namespace="default"} 1',
   ]);
+});
+
+test("the counters of a fleet, and of servers without one, are 0 before their first event", async () => {
+  const { fleets, gameServers, registry } = setUp();
+  fleets.put(buildFleet(1, { metadata: { name: "arena", namespace: "default" } }));
+  gameServers.put(buildGameServer("alone", "Ready", { metadata: { name: "alone", namespace: "default" } }));
+  const wanted = {
+    stadion_gameserver_endings_total: { reason: "Crashed", outcome: "Failed", in_match: "true" },
+    stadion_gameserver_failed_stops_total: { failure: "Killed" },
+    agones_gameservers_total: { type: "Allocated" },
+    agones_gameservers_allocations_total: {},
+    stadion_claim_timeouts_total: {},
+  };
+  for (const [name, labels] of Object.entries(wanted))
+    for (const fleet_name of ["arena", "none"])
+      expect((await registry.getSingleMetric(name)?.get())?.values, name).toContainEqual({
+        labels: { ...labels, fleet_name, namespace: "default" },
+        value: 0,
+      });
 });

@@ -204,23 +204,18 @@ function countServers(registry: Registry, { gameServers, fleets }: StateMetricsS
 }
 
 /** Counts transitions between states, and how long the state that ended had lasted. */
-function countTransitions(
-  registry: Registry,
-  { gameServers, fleets, clock }: StateMetricsSources,
-  series: FleetSeries,
-): void {
+function countTransitions(registry: Registry, { gameServers, clock }: StateMetricsSources, series: FleetSeries): void {
   const labelNames = ["type", "fleet_name", "namespace"] as const;
   const transitions = new Counter({
     name: "agones_gameservers_total",
     help: "Game server state transitions, by new state",
     labelNames,
     registers: [registry],
-    // Prometheus counts no increase for a series' first sample, so an alert would miss a fleet's first burst of failures.
-    collect() {
-      for (const fleet of allFleetLabels(fleets))
-        for (const type of ["Unhealthy", "Error"]) series.of(this, { type, ...fleet }).inc(0);
-    },
   });
+  series.startAtZero(
+    transitions,
+    GAMESERVER_STATES.map((type) => ({ type })),
+  );
   const seconds = new Histogram({
     name: "agones_gameserver_state_duration",
     help: "Seconds that game servers spent in a state before leaving it",
@@ -275,6 +270,7 @@ function countAllocations(registry: Registry, { gameServers }: StateMetricsSourc
     "stadion_claim_timeouts_total",
     "Game servers shut down because their match was not confirmed",
   );
+  for (const each of [allocations, timeouts]) series.startAtZero(each);
   const observe = (server: GameServer, old?: GameServer): void => {
     const state = server.status?.state;
     if (!gameServers.synced || state === old?.status?.state) return;

@@ -70,7 +70,7 @@ test("stadion start serves the allocator and metrics, and returns 403 for a fore
     expect((await fetch(`${allocatorUrl}/gameserverallocation${query}`, { method: "POST", body })).status).toBe(status);
   }
   const metrics = await (await fetch(metricsUrl)).text();
-  expect(metrics.match(/^agones_gameserver_allocations_duration_seconds_count/gm)).toHaveLength(1);
+  expect(metrics.match(/^agones_gameserver_allocations_duration_seconds_count.* [1-9]\d*$/gm)).toHaveLength(1);
   expect(metrics).toMatch(/^agones_gameserver_allocations_duration_seconds_count.*status="Allocated".* 2$/m);
   expect(metrics).toMatch(/^agones_gameservers_count.*type="Allocated"/m);
   expect(metrics).toMatch(/^stadion_local_cluster 1$/m);

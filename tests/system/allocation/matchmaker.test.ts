@@ -145,7 +145,7 @@ test("an unconfirmed server is shut down, and a confirmed one keeps running", as
   expect(await askUdp(confirmed, "hello")).toBe("ACK: hello\n");
   const metrics = await (await fetch(cluster.metricsUrl)).text();
   expect(metrics).toContain('stadion_claim_timeouts_total{fleet_name="duel",namespace="default"} 1\n');
-  expect(metrics).toMatch(/allocations_duration_seconds_count\{(?=.*fleet_name="duel").*status="Allocated"/);
+  expect(metrics).toMatch(/allocations_duration_seconds_count\{(?=.*fleet_name="duel").*status="Allocated".* [1-9]/);
   expect(metrics).toMatch(/allocations_retry_total_count\{.*status="Success"\} [1-9]/);
 });
 
