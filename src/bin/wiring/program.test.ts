@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { expect, test } from "vitest";
 
@@ -23,6 +23,29 @@ test("a program keeps running after its output pipes are closed, whatever writes
   program.stderr.destroy();
   program.stdin.end();
   expect(await once(program, "exit")).toEqual([0, null]);
+});
+
+test("a program logs the warnings and uncaught errors of Node.js as JSON", () => {
+  const script = `
+    const { runProgram } = await import("./program.ts");
+    runProgram({ name: "a", about: "b", options: {} }, () => {
+      process.emitWarning("leak");
+      setTimeout(() => Promise.reject(new Error("bug")));
+      return new Promise(() => {});
+    });`;
+  const { status, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", script], {
+    cwd: import.meta.dirname,
+  });
+  expect(status).toBe(1);
+  expect(
+    String(stderr)
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { severity: "warn", error: { message: "leak" } },
+    { severity: "fatal", message: expect.stringMatching(/bug\n +at /) },
+  ]);
 });
 
 test("a program on an unpatched Node.js logs one warning, for the first listener that other machines can reach", () => {

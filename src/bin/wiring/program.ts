@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { FeatureGateError } from "#api/agones/feature-gates.ts";
 import { PortRangeError } from "#controllers/ports/port-range.ts";
 import { AccessError } from "#kube/config/cluster-access.ts";
@@ -28,6 +29,7 @@ export function runProgram<T extends Options>(
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
   const isText = (): boolean => process.stderr.isTTY || plainText(process.argv.slice(2));
   if (isText()) explainCrashes();
+  else reportAsJson(program.name);
   void unpatchedNodeWarning.then((warning) =>
     isText() ? console.error(`warning: ${warning}`) : createLogger({ source: program.name }).warn({}, warning),
   );
@@ -39,13 +41,24 @@ export function runProgram<T extends Options>(
       (thrown: unknown) => {
         const error = addressError(thrown, program.options) ?? thrown;
         failed(error);
-        console.error(
-          isText() ? `error: ${explainError(error)}` : JSON.stringify({ severity: "fatal", message: messageOf(error) }),
-        );
+        console.error(isText() ? `error: ${explainError(error)}` : fatalLine(messageOf(error)));
         process.exitCode ??= 1;
         process.exit();
       },
     );
+}
+
+const fatalLine = (message: string): string => JSON.stringify({ severity: "fatal", message });
+
+/** Node.js prints its warnings and uncaught errors as text, at which a reader of the log would stop. */
+function reportAsJson(source: string): void {
+  const log = createLogger({ source, destination: process.stderr });
+  process.removeAllListeners("warning");
+  process.on("warning", (error) => log.warn({ error }, "Node.js warning"));
+  process.on("uncaughtException", (error) => {
+    console.error(fatalLine(inspect(error)));
+    process.exit(1);
+  });
 }
 
 /** Names the responsible flag when a program cannot listen on the configured address. */

@@ -1,7 +1,7 @@
 /** Serves requests for another protocol, such as WebSocket, with a server's ordinary handler. */
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { pipeline } from "node:stream/promises";
+import { finished } from "node:stream/promises";
 import type { UpgradeResponse } from "#api/meta/exchange.ts";
 import { allowPausedReader } from "./peer-limits.ts";
 
@@ -28,5 +28,10 @@ export async function respondUpgrade(response: ServerResponse, { headers, stream
   const socket = takeSocket(response);
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join("")}\r\n`);
-  await pipeline(socket, stream, socket).catch(() => {});
+  // One pipeline with the socket at both ends would add so many listeners that Node.js warns of a leak.
+  socket.pipe(stream).pipe(socket);
+  await Promise.all([finished(socket), finished(stream)]).catch(() => {
+    socket.destroy();
+    stream.destroy();
+  });
 }
