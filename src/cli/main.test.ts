@@ -86,6 +86,15 @@ test("a usage error points to the help in at most three lines", async () => {
   expect((await typed("get gs --selecter=a")).err).toContain("Did you mean --selector?");
 });
 
+test.each(["top", "delet", "rain", "match send", "rollout start", "stop --no"])(
+  "%s suggests nothing destructive",
+  async (words) => {
+    const { code, err } = await typed(words);
+    expect(code).toBe(2);
+    expect(err).not.toMatch(/Did you mean .*\b(stop|delete|drain|end|restart|now)\b/);
+  },
+);
+
 test("commands that need a cluster exit with 3 when none is running", async () => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-none-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

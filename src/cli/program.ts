@@ -44,6 +44,22 @@ const EXAMPLE_PROGRAM = /npx stadion(?= )/g;
 /** Matches commander's error for an invalid positional argument. */
 const WRONG_ARGUMENT = /command-argument value '([\s\S]*)' is invalid for argument '(.*?)'\./;
 
+/** Matches commander's suggestions for an unknown command or option. */
+const SUGGESTIONS = /\n\(Did you mean (?:one of )?(.*)\?\)$/m;
+
+/** These end matches, refuse players or discard something, so a guess must not lead to them. */
+const DESTRUCTIVE: ReadonlySet<string> = new Set([
+  ...["stop", "drain", "delete", "restore", "end", "restart", "undo", "abort", "revoke", "remove"],
+  ...["--end-servers", "--end-matches", "--force", "--now", "--yes"],
+]);
+
+function withSafeSuggestions(text: string): string {
+  return text.replace(SUGGESTIONS, (_, list: string) => {
+    const safe = list.split(", ").filter((word) => !DESTRUCTIVE.has(word));
+    return safe.length === 0 ? "" : `\n(Did you mean ${safe.length > 1 ? "one of " : ""}${safe.join(", ")}?)`;
+  });
+}
+
 const CLUSTER_FLAGS: readonly string[] = ["--data-dir", "--kubeconfig", "--context"];
 
 /** Commands that need this machine's node agent or data folder. */
@@ -123,7 +139,7 @@ export async function createProgram(options: ProgramOptions, words: readonly str
     .configureOutput({
       writeOut: (text) => terminal.out(text.replace(/\n$/, "").replace(EXAMPLE_PROGRAM, programName())),
       writeErr: (text) => terminal.err(text.replace(/\n$/, "")),
-      outputError: (text, write) => write(text.replace(WRONG_ARGUMENT, "invalid $2 '$1'.")),
+      outputError: (text, write) => write(withSafeSuggestions(text).replace(WRONG_ARGUMENT, "invalid $2 '$1'.")),
     })
     .exitOverride()
     .addHelpText("after", () => EXAMPLES);

@@ -220,7 +220,10 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
       noNode(machine, ({ status }) => Boolean(status?.allocatable?.[name])),
   ),
   warning("resources.claims volumeDevices", "Ignored. Open the machine's devices directly."),
-  warning("tty", "Standard input stays open but is not a terminal. If the game needs one, wrap it in `script`."),
+  warning(
+    "tty",
+    "Standard input stays open but is not a terminal. If the game needs one, start it with `script -e -qfc COMMAND /dev/null`. Without `-e`, a crash looks like a normal exit.",
+  ),
   warning("ports.*.hostIP", "Ignored. Make the process bind that address itself."),
   warning("env.*.valueFrom.fileKeyRef", "Not supported, so the container does not start. Use a ConfigMap."),
   warning(probes("grpc"), "gRPC probes always pass. Use `tcpSocket` or `exec`."),
