@@ -178,7 +178,7 @@ class ProcessNodeAgent implements NodeAgent {
         ...(this.#isStoppingPods && { stopping: true }),
       }),
       openLog: (query, gone) => (query.matchUid ? openMatchLog : openPodLog)(query, logSources, gone),
-      sessionFor: (query) => sessionFor(query, logSources),
+      sessionFor: (query) => sessionFor(query, logSources, log),
       tryClose: this.#options.tryClose,
       stop: (keep, now) => {
         if (!this.#isStoppingPods) this.#keep = keep;
@@ -287,6 +287,7 @@ class ProcessNodeAgent implements NodeAgent {
         log.warn({ error }, "Failed to write the stop report"),
       );
     await workers.detach();
+    await host.finishSweeps?.();
     unwatch?.();
     if (this.#isStoppingPods) await folder.removeSharedFolders();
   }

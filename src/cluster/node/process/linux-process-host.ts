@@ -26,6 +26,7 @@ import { sendSignal } from "#runtime/processes.ts";
 import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
 import { untilOutputIsLogged } from "./output-reader.ts";
+import { runToExit } from "./piped-command.ts";
 import {
   commandsFileOf,
   type ExecRequest,
@@ -40,7 +41,7 @@ import {
 } from "./process-host.ts";
 import { ProcessStarter } from "./process-starter.ts";
 import { hasLog, readEnd } from "./run-files.ts";
-import { type ExecResult, type Invocation, runToExit, type Spawned, type Stdio, spawnDetached } from "./spawn.ts";
+import { type ExecResult, type Invocation, type Spawned, type Stdio, spawnDetached } from "./spawn.ts";
 import { canSwitchUsers, commandAs } from "./switch-user.ts";
 
 /** Variable names that a shell passes to its child unchanged. */
@@ -89,6 +90,7 @@ class LinuxProcessHost implements ProcessHost {
   /** Maps `STADION_RUN` to the current run file for runs whose folder was moved. Their keepers cannot write an exit file. */
   readonly #moved = new Map<string, string>();
   readonly #toSweep = new Set<string>();
+  readonly #sweeps = new Set<Promise<void>>();
   /** The run of each process that recent scans have seen, or "" if it has none. */
   #known = { until: Number.NEGATIVE_INFINITY, runs: new Map<number, string>() };
   /** The runs whose processes the next scan collects. */
@@ -222,10 +224,23 @@ class LinuxProcessHost implements ProcessHost {
   }
 
   /** Kills every process of the run, and of the runs that wait for a sweep. */
-  async killStrays(runFile: string): Promise<void> {
-    const runs = [...this.#toSweep.add(runFile)].flatMap((each) => [each, commandsFileOf(each)]);
+  killStrays(runFile: string): Promise<void> {
+    this.#toSweep.add(runFile);
+    return this.#sweep();
+  }
+
+  async finishSweeps(): Promise<void> {
+    await Promise.all([...this.#sweeps, this.#sweep()]);
+  }
+
+  #sweep(): Promise<void> {
+    const runs = [...this.#toSweep].flatMap((each) => [each, commandsFileOf(each)]);
     this.#toSweep.clear();
-    await killLeftovers((await Promise.all(runs.map((each) => this.#processesOf(each)))).flat());
+    const sweep = Promise.all(runs.map((each) => this.#processesOf(each)))
+      .then((pids) => killLeftovers(pids.flat()))
+      .finally(() => this.#sweeps.delete(sweep));
+    this.#sweeps.add(sweep);
+    return sweep;
   }
 
   /** One scan serves all runs that were asked for before it began. */

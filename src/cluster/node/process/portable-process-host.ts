@@ -19,6 +19,7 @@ import { watchListener } from "#net/http/socket-probe.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { exitCodeOf, killTree, sendSignal } from "#runtime/processes.ts";
 import type { WriteResult } from "#runtime/write-to-pipe.ts";
+import { runToExit } from "./piped-command.ts";
 import type { KeeperRequest, KeeperResponse } from "./portable-keeper.ts";
 import {
   type HostProcess,
@@ -32,7 +33,7 @@ import {
 } from "./process-host.ts";
 import { addNote, hasLog, type KeeperRecord, readEnd, readKeeperRecords } from "./run-files.ts";
 import { RunInput } from "./run-input.ts";
-import { runToExit, spawnDetached } from "./spawn.ts";
+import { spawnDetached } from "./spawn.ts";
 
 const KEEPER = import.meta.url.endsWith(".ts") ? "./portable-keeper.ts" : "./portable-keeper.mjs";
 const IS_WINDOWS = process.platform === "win32";

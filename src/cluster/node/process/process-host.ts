@@ -102,6 +102,8 @@ export interface ProcessHost {
   startCommand(request: ExecRequest, stdio: Stdio): Promise<Spawned>;
   /** Kills the processes that left the group of a run that has ended. Otherwise that happens a few seconds later, or never. */
   killStrays?(runFile: string): Promise<void>;
+  /** Kills what the ended runs have left behind, without the usual delay. Call it before the agent exits. */
+  finishSweeps?(): Promise<void>;
   canSwitchUsers(): boolean;
   /**
    * Adopts the live runs of the state folder, even if it was moved, and returns them by run file. Call once, before the first

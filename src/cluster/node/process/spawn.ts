@@ -2,11 +2,9 @@
 import { type ChildProcess, type IOType, spawn } from "node:child_process";
 import { once } from "node:events";
 import { openSync } from "node:fs";
-import type { Socket } from "node:net";
 import { lazy } from "#api/meta/lazy.ts";
-import type { Clock } from "#runtime/clock.ts";
 import { inheritableDescriptors } from "#runtime/proc-files.ts";
-import { exitCodeOf, killTree } from "#runtime/processes.ts";
+import { exitCodeOf } from "#runtime/processes.ts";
 
 export interface Invocation {
   /** An absolute path, then arguments. */
@@ -32,10 +30,6 @@ export interface ExecResult {
 
 export type Stdio = readonly (IOType | number)[];
 
-const MAX_OUTPUT_CHARS = 1024;
-/** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
-const DRAIN_MS = 100;
-
 /**
  * The `stdio` entries from 3 up. Node leaves high descriptors that it inherited, such as a lock held by the user's shell, open in
  * its children, and cannot close them there. They are replaced with /dev/null.
@@ -46,31 +40,6 @@ const maskedDescriptors = lazy((): Stdio => {
   const nullDevice = openSync("/dev/null", "r");
   return Array.from({ length: Math.max(...inherited) - 2 }, (_, at) => (inherited.has(at + 3) ? nullDevice : "ignore"));
 });
-
-/** Runs a command until it exits. Aborting kills its process group. */
-export async function runToExit(invocation: Invocation, signal: AbortSignal, clock: Clock): Promise<ExecResult> {
-  signal.throwIfAborted();
-  const { child, pid, exited } = await spawnDetached(invocation, ["ignore", "pipe", "pipe"]);
-  const closed = Promise.withResolvers<void>();
-  child.once("close", () => closed.resolve());
-  let output = "";
-  for (const pipe of [child.stdout, child.stderr] as Socket[]) {
-    pipe
-      .unref()
-      .setEncoding("utf8")
-      .on("data", (text: string) => {
-        output = (output + text).slice(-MAX_OUTPUT_CHARS);
-      });
-  }
-  const abort = (): void => killTree(pid);
-  signal.addEventListener("abort", abort);
-  const exitCode = await exited;
-  signal.removeEventListener("abort", abort);
-  const cancel = clock.after(DRAIN_MS, () => closed.resolve());
-  await closed.promise;
-  cancel();
-  return { exitCode, output };
-}
 
 /** `stdio` has the three standard streams. Rejects with the system's error if nothing started. */
 export async function spawnDetached(invocation: Invocation, stdio: Stdio): Promise<Spawned> {

@@ -1,12 +1,14 @@
 /** What `pods/exec` and `pods/attach` do with a container. */
-import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { badRequest, statusError } from "#api/meta/status.ts";
+import type { Logger } from "#runtime/logger.ts";
 import { killTree } from "#runtime/processes.ts";
 import type { LiveContainer } from "../container-runtime.ts";
 import { openPodLog, type PodLogSources } from "../logs/pod-log.ts";
 import { containersOf } from "../pod/decide-pod.ts";
 import type { ReachableContainer } from "../pod/pod-containers.ts";
+import { startPiped } from "../process/piped-command.ts";
 import type { Channels, Session } from "./channels.ts";
 
 export interface StreamQuery {
@@ -24,9 +26,21 @@ export interface StreamQuery {
 /** With its line break. Linux writes this much to a pipe whole or not at all. */
 const MAX_LINE_BYTES = 4096;
 const NEWLINE = 0x0a;
+/** A write is synchronous, so a fast input would otherwise keep the agent from every other game. */
+const LINES_PER_TURN = 64;
 
 /** Throws a `StatusError` if the request cannot be served. Nothing happens until the session is called. */
-export function sessionFor(query: StreamQuery, sources: PodLogSources): Session {
+export function sessionFor(query: StreamQuery, sources: PodLogSources, log: Logger): Session {
+  const session = checkedSession(query, sources);
+  const { kind, namespace, pod, container, stdin } = query;
+  return (channels) => {
+    // Commands and input may hold a password, so they are left out.
+    log.info({ kind, pod: `${namespace}/${pod}`, container, stdin }, "Session started");
+    return session(channels);
+  };
+}
+
+function checkedSession(query: StreamQuery, sources: PodLogSources): Session {
   const { kind, namespace, pod, container, stdin, stdout, stderr } = query;
   // A terminal makes no difference to a client that only writes lines.
   const onlyWrites = kind === "attach" && !stdout && !stderr;
@@ -56,14 +70,13 @@ async function runCommand(
   { live, ended }: ReachableContainer,
   channels: Channels,
 ): Promise<number> {
-  if (!live.startCommand) throw new Error("this container cannot run commands");
-  const stdio = [query.stdin, query.stdout, query.stderr].map((isWanted) => (isWanted ? "pipe" : "ignore"));
-  const { child, pid, exited } = await live.startCommand(query.command, stdio);
+  const { startCommand } = live;
+  if (!startCommand) throw new Error("this container cannot run commands");
+  const { pid, exited, ...child } = await startPiped((stdio) => startCommand(query.command, stdio), query);
   const kill = (): void => killTree(pid);
   if (ended.aborted) kill();
   ended.addEventListener("abort", kill);
   void exited.then(() => ended.removeEventListener("abort", kill));
-  for (const pipe of child.stdio) (pipe as Socket | null)?.unref();
   const { input } = channels;
   const discardInput = (): void => void input.unpipe().resume();
   if (child.stdin) input.pipe(child.stdin.on("error", discardInput).on("close", discardInput));
@@ -107,9 +120,11 @@ async function attach(
 }
 
 async function writeLines(live: LiveContainer, { input, closed }: Pick<Channels, "input" | "closed">): Promise<void> {
+  let count = 0;
   for await (const line of linesOf(input, closed)) {
     if (!live.write) throw new Error("this container takes no input");
     await live.write(line);
+    if (++count % LINES_PER_TURN === 0) await nextTurn();
   }
 }
 
