@@ -85,7 +85,15 @@ describe("a request through a proxy", async () => {
     onTestFinished(() => transport.close());
     const exec = async () => {
       const { signal } = new AbortController();
-      const request = { namespace: "default", pod: "a", container: "game", command: ["ls"], stdin: true, signal };
+      const request = {
+        namespace: "default",
+        pod: "a",
+        container: "game",
+        command: ["ls"],
+        stdin: true,
+        isLocal: false,
+        signal,
+      };
       using remote = await openRemoteCommand(transport, request);
       return await remote.exitCode();
     };

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { addAbortSignal, type Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import { PODS } from "#api/core/resources.ts";
-import { CHANNELS, PROTOCOL } from "#api/core/stream-protocol.ts";
-import { type Status, statusError } from "#api/meta/status.ts";
+import { CHANNELS, OLDER_PROTOCOL, PROTOCOL } from "#api/core/stream-protocol.ts";
+import { type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { pathOf } from "./resource.ts";
 import { type Transport, TransportError } from "./transport/transport.ts";
 
@@ -22,11 +22,14 @@ export interface RemoteRequest {
   readonly tty?: boolean | undefined;
   /** Gets the output, which waits for it. Without this, no output is requested. */
   readonly output?: (stream: "stdout" | "stderr", bytes: Buffer) => Promise<void>;
+  readonly isLocal: boolean;
   /** Closes the connection. */
   readonly signal: AbortSignal;
 }
 
 export interface RemoteCommand extends Disposable {
+  /** False if the API server also reports success when it loses its connection to the node. */
+  readonly confirmsSuccess: boolean;
   /** Resolves when more may be written. A failure shows in `exitCode`. */
   write(bytes: Uint8Array): Promise<void>;
   endInput(): void;
@@ -34,9 +37,23 @@ export interface RemoteCommand extends Disposable {
   exitCode(): Promise<number>;
 }
 
-/** Only the handshake is ever repeated, and only if the server has refused it or was not reached. */
+/**
+ * Only the handshake is ever repeated, and only if the server has refused it or was not reached.
+ *
+ * Kubernetes translates version 5 of the protocol, and makes up a success if the node's side closes without a result. It passes
+ * version 4 on unchanged, but that version cannot end an input.
+ */
 export async function openRemoteCommand(transport: Transport, request: RemoteRequest): Promise<RemoteCommand> {
-  const { namespace, pod, container, command, stdin, tty, output, signal } = request;
+  if (request.isLocal || request.stdin) return connectWith(PROTOCOL, transport, request);
+  return connectWith(OLDER_PROTOCOL, transport, request).catch((error: unknown) => {
+    // A kubeconfig can name a local cluster too, whose refusal says which protocol it serves.
+    if (!(error instanceof StatusError && error.message.includes(PROTOCOL))) throw error;
+    return connectWith(PROTOCOL, transport, { ...request, isLocal: true });
+  });
+}
+
+async function connectWith(protocol: string, transport: Transport, request: RemoteRequest): Promise<RemoteCommand> {
+  const { namespace, pod, container, command, stdin, tty, output, isLocal, signal } = request;
   const ws = await import("ws");
   const streams = Object.entries({ stdin, stdout: output, stderr: output, tty }).filter(([, isWanted]) => isWanted);
   const query = new URLSearchParams({ container, ...Object.fromEntries(streams.map(([name]) => [name, "true"])) });
@@ -49,7 +66,7 @@ export async function openRemoteCommand(transport: Transport, request: RemoteReq
     signal,
     upgrade: (options) => {
       let call!: ClientRequest;
-      socket = new ws.WebSocket(urlOf(options), PROTOCOL, {
+      socket = new ws.WebSocket(urlOf(options), protocol, {
         ...(options as object),
         ...(options.socketPath && { agent: undefined, createConnection: () => connect(options.socketPath as string) }),
         perMessageDeflate: false,
@@ -63,16 +80,17 @@ export async function openRemoteCommand(transport: Transport, request: RemoteReq
       return call.setTimeout(options.timeout ?? 0);
     },
   });
-  if (socket.readyState === socket.CONNECTING || socket.protocol !== PROTOCOL) {
+  if (socket.readyState === socket.CONNECTING || socket.protocol !== protocol) {
     messages.destroy();
     throw statusError(
       "BadRequest",
-      `the API server, or a proxy before it, does not support WebSocket with ${PROTOCOL}`,
+      `the API server, or a proxy before it, does not support WebSocket with ${protocol}`,
     );
   }
   addAbortSignal(signal, messages);
-  const pings = setInterval(() => socket.ping(), PING_MS).unref();
+  const pings = pingWhileIdle(socket);
   return {
+    confirmsSuccess: isLocal || protocol === OLDER_PROTOCOL,
     write: (bytes) =>
       new Promise((done) => socket.send(Buffer.concat([Buffer.of(CHANNELS.stdin), bytes]), () => done())),
     endInput: () => socket.send(Buffer.of(CHANNELS.close, CHANNELS.stdin)),
@@ -91,6 +109,18 @@ export async function openRemoteCommand(transport: Transport, request: RemoteReq
       messages.destroy();
     },
   };
+}
+
+/** The server closes its socket right after the result. A ping would then reset the connection, and discard the unread output. */
+function pingWhileIdle(socket: WebSocket): NodeJS.Timeout {
+  let isIdle = true;
+  socket.on("message", () => {
+    isIdle = false;
+  });
+  return setInterval(() => {
+    if (isIdle && !socket.isPaused) socket.ping();
+    isIdle = !socket.isPaused;
+  }, PING_MS).unref();
 }
 
 function urlOf({ protocol = "http:", hostname, port, path }: RequestOptions): string {

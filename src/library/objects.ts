@@ -6,7 +6,7 @@ import { isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import type { Connection } from "#local/connection.ts";
 import { affectedBy, deleteObject } from "#operations/delete.ts";
 import { StadionError } from "#operations/errors.ts";
-import { openLog } from "#operations/logs.ts";
+import { gameContainer, openLog } from "#operations/logs.ts";
 import { Resources } from "#operations/resources.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { BOOLEAN, COUNT, check, checkOptions, MILLISECONDS, NAME } from "./parameters.ts";
@@ -32,7 +32,11 @@ export async function get({ client, transport }: Connection, params: Params): Pr
   return items.map((item) => ({ ...item, apiVersion: apiVersionOf(resource), kind: resource.kind }));
 }
 
-export async function logs({ transport }: Connection, { name, options }: Params, signal: AbortSignal): Promise<string> {
+export async function logs(
+  { client, transport }: Connection,
+  { name, options }: Params,
+  signal: AbortSignal,
+): Promise<string> {
   check("name", name, NAME);
   if (String(name).includes("/"))
     throw new StadionError(
@@ -41,9 +45,10 @@ export async function logs({ transport }: Connection, { name, options }: Params,
     );
   const rules = { namespace: NAME, container: NAME, previous: BOOLEAN, tail: COUNT };
   const { namespace = "default", ...others } = checkOptions<LogsOptions>(options, rules);
+  const container = others.container ?? (await gameContainer(client, namespace, String(name)));
   try {
     return await text(
-      await openLog(transport, { ...others, namespace, name: String(name), includeEnded: true, signal }),
+      await openLog(transport, { ...others, container, namespace, name: String(name), includeEnded: true, signal }),
     );
   } catch (cause) {
     if (!isNotFound(cause)) throw cause;

@@ -1,5 +1,9 @@
 /** Reads the output of a game server or Pod. */
+
+import { CONTAINER_ANNOTATION } from "#api/agones/constants.ts";
 import { PODS } from "#api/core/resources.ts";
+import { unlessNotFound } from "#api/meta/status.ts";
+import type { Reader } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 
@@ -18,6 +22,12 @@ export interface LogRequest {
   /** Only the local cluster keeps the logs of ended servers. */
   readonly includeEnded: boolean;
   readonly signal: AbortSignal;
+}
+
+/** The API needs a container's name when a Pod has several. Undefined without a Pod: a kept log has this container as its default. */
+export async function gameContainer(client: Reader, namespace: string, name: string): Promise<string | undefined> {
+  const pod = await unlessNotFound(client.get(PODS, namespace, name));
+  return pod?.metadata.annotations?.[CONTAINER_ANNOTATION];
 }
 
 export function openLog(transport: Transport, request: LogRequest): Promise<AsyncIterable<Uint8Array>> {

@@ -123,6 +123,8 @@ export function operateGames(cluster: OperatedCluster): void {
       expect(await checksum(join(folder, "copy/world.sav.xz"))).toBe(await checksum(saved));
       expect((await succeed("exec", name, "--", "cat", "saves/world.sav.xz")).equals(readFileSync(saved))).toBe(true);
       expect(await start("exec", name, "--", "sh", "-c", "exit 42").ended).toMatchObject({ code: 42, err: "" });
+      const everywhere = await succeed("exec", `fleet/${fleet}`, "--all", "--", "sh", "-ec", "echo one >/dev/stdout");
+      expect(String(everywhere)).toContain(`[${name}] one\n`);
 
       const command = start("exec", "--match-id", fleet, "--", "sh", "-c", "echo started; exec sleep 600");
       await eventually(() => expect(command.shown()).toBe("started\n"));

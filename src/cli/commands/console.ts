@@ -8,8 +8,8 @@ import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { wholeNumber } from "../arguments.ts";
 import { checkLine, gameWithInput, withWriteLimit, writeLine } from "../console/game-input.ts";
-import { textLines } from "../console/game-text.ts";
-import { findServer, type RunningGame, serverNameIn, withGameOptions } from "../console/running-game.ts";
+import { screenLines } from "../console/game-text.ts";
+import { clusterOf, findServer, type RunningGame, serverNameIn, withGameOptions } from "../console/running-game.ts";
 import { openScreen, type Screen } from "../console/screen.ts";
 import type { MatchOptions } from "../match/match-options.ts";
 import type { Session } from "../session.ts";
@@ -49,7 +49,8 @@ async function runConsole(session: Session, name: string | undefined, options: C
   const { transport } = connection;
   const stop = new AbortController();
   const signal = AbortSignal.any([session.signal, stop.signal]);
-  const game = await gameWithInput(transport, await findServer(transport, name, options, signal), signal);
+  const cluster = clusterOf(session, connection);
+  const game = await gameWithInput(cluster, await findServer(cluster, name, options, signal), signal);
   const screen = openScreen(session, signal, () => stop.abort());
   screen.note(`Connected to ${game.name}. To leave the game running and exit, press Ctrl-C or Ctrl-D.`);
   const input = { isWriting: false };
@@ -121,7 +122,7 @@ async function showLog(
       const chunks = await openLog(transport, { ...request, tail: wasOpen ? 0 : lastLines });
       wasOpen = true;
       outage.over();
-      for await (const lines of textLines(chunks)) {
+      for await (const lines of screenLines(chunks, systemClock)) {
         if (hasGap) screen.note("Resumed the log; lines written while disconnected are not shown.");
         hasGap = false;
         await screen.show(lines);

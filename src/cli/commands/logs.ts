@@ -9,7 +9,7 @@ import { copyLog, type LogContext, type LogOptions } from "../logs/copy-log.ts";
 import { printFleetLogs } from "../logs/fleet-logs.ts";
 import { printSelectedLogs } from "../logs/selected-logs.ts";
 import { printMatchLog } from "../match/match-log.ts";
-import { type MatchOptions, withMatchOptions } from "../match/match-options.ts";
+import { type MatchOptions, namesMatch, withMatchOptions } from "../match/match-options.ts";
 import type { Session } from "../session.ts";
 
 /** `logs`: prints a game server's output. */
@@ -51,16 +51,19 @@ function withKind(kind: string, name: string): string {
 }
 
 async function logs(session: Session, word: string | undefined, options: LogOptions & MatchOptions): Promise<void> {
-  const { selector, matchId } = options;
-  if ([word, selector, matchId].filter((each) => each !== undefined).length !== 1)
-    throw new StadionError("Usage", "specify a game server name, fleet/NAME or --selector, or else --match-id");
-  if (matchId && (options.container || options.previous))
+  const { selector, matchId, world } = options;
+  if ([word, selector, matchId, world].filter((each) => each !== undefined).length !== 1)
     throw new StadionError(
       "Usage",
-      "--match-id selects the container and its run, so leave out --container and --previous",
+      "specify a game server name, fleet/NAME or --selector, or else --match-id or --world",
+    );
+  if (namesMatch(options) && (options.container || options.previous))
+    throw new StadionError(
+      "Usage",
+      `${world ? "--world" : "--match-id"} selects the container and its run, so leave out --container and --previous`,
     );
   await using connection = session.connect();
-  if (matchId) return await printMatchLog(session, connection, options);
+  if (namesMatch(options)) return await printMatchLog(session, connection, options);
   const { terminal, signal } = session;
   const context = {
     connection,

@@ -1,13 +1,6 @@
 import type { Command } from "commander";
-import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isStarting } from "#api/agones/gameserver/predicates.ts";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { listAll } from "#kube/list-all.ts";
 import { StadionError } from "#operations/errors.ts";
-import { messageOf } from "#runtime/describe-error.ts";
-import { Semaphore } from "#runtime/semaphore.ts";
-import { FLEET_KINDS, withoutKind } from "../arguments.ts";
+import { type FleetName, fleetIn, forEachGame } from "../console/fleet-games.ts";
 import {
   checkLine,
   gameWithInput,
@@ -16,18 +9,16 @@ import {
   withWriteLimit,
   writeLine,
 } from "../console/game-input.ts";
-import { findServer, serverNameIn, whyNoGame, withGameOptions } from "../console/running-game.ts";
-import type { MatchOptions } from "../match/match-options.ts";
+import { clusterOf, findServer, serverNameIn, withGameOptions } from "../console/running-game.ts";
+import { type MatchOptions, namesMatch } from "../match/match-options.ts";
 import type { Session } from "../session.ts";
-
-const CONCURRENT_WRITES = 50;
 
 /** `send`: writes one line to a game's input. */
 export function addSend(program: Command, session: Session): void {
   const command = withGameOptions(program.command("send"), session)
     .summary("write one line to a game's input")
     .description(
-      `write one line to a game's input, once. It fails unless the write is confirmed within ${WRITE_SECONDS} seconds`,
+      `write one line to a game's input, once. It fails unless the cluster reports success within ${WRITE_SECONDS} seconds`,
     )
     .argument("[server]", "game server name, or fleet/NAME with --all")
     .argument("[line]", `at most ${MAX_LINE_BYTES} bytes, without control characters`)
@@ -39,19 +30,20 @@ export function addSend(program: Command, session: Session): void {
 The game needs "stdin: true" on its container, which "run --console" sets. Examples:
   npx stadion send arena-x7k2p-9qzwm 'save'
   npx stadion send --match-id match-17 -- "kick $PLAYER"
+  npx stadion send --world castle 'save'
   npx stadion send fleet/arena --all 'say Restart in 5 minutes'`,
     )
     .action(() => {
       const options = command.opts<MatchOptions & { readonly all?: boolean }>();
       const [words, line] = [command.args.slice(0, -1), command.args.at(-1)];
-      if (line === undefined || words.length !== (options.matchId ? 0 : 1))
-        throw new StadionError("Usage", "specify a game server or --match-id, and then the line as one argument");
+      if (line === undefined || words.length !== (namesMatch(options) ? 0 : 1))
+        throw new StadionError(
+          "Usage",
+          "specify a game server, --match-id or --world, and then the line as one argument",
+        );
       checkLine(line);
       if (!options.all) return sendToOne(session, serverNameIn(words, options), line, options);
-      const [word = ""] = words;
-      const fleet = withoutKind(word, FLEET_KINDS);
-      if (fleet === word || !fleet) throw new StadionError("Usage", "--all needs fleet/NAME");
-      return sendToAll(session, fleet, line, options.namespace);
+      return sendToAll(session, fleetIn(words, options), line);
     });
 }
 
@@ -62,36 +54,28 @@ async function sendToOne(
   options: MatchOptions,
 ): Promise<void> {
   await using connection = session.connect();
-  const { transport } = connection;
+  const cluster = clusterOf(session, connection);
   const signal = withWriteLimit(session.interrupted);
-  const game = await gameWithInput(transport, await findServer(transport, name, options, signal), signal);
-  await writeLine(game, line, signal);
-  session.terminal.out(`Wrote the line to ${game.name}.`);
+  const game = await gameWithInput(cluster, await findServer(cluster, name, options, signal), signal);
+  session.terminal.out(describeWrite(await writeLine(game, line, signal), game.name));
 }
 
-/** A server without a running game is only listed, because a healthy fleet usually has some. */
-async function sendToAll(session: Session, fleet: string, line: string, namespace: string): Promise<void> {
+async function sendToAll(session: Session, fleet: FleetName, line: string): Promise<void> {
   const { terminal, interrupted } = session;
   await using connection = session.connect();
-  const { client, transport } = connection;
-  await client.get(FLEETS, namespace, fleet);
-  const { items } = await listAll(client, GAMESERVERS, { namespace, labelSelector: `${FLEET_LABEL}=${fleet}` });
-  let [reached, failed] = [0, 0];
-  const send = async (server: GameServer): Promise<void> => {
-    const { name } = server.metadata;
-    const why = whyNoGame(server) ?? (isStarting(server) && "it is starting");
-    if (why) return terminal.err(`Skipped ${name}: ${why}.`);
-    try {
-      const signal = withWriteLimit(interrupted);
-      await writeLine(await gameWithInput(transport, server, signal), line, signal);
-      reached++;
-    } catch (error) {
-      failed++;
-      terminal.err(`error: ${name}: ${messageOf(error)}`);
-    }
-  };
-  const slots = new Semaphore(CONCURRENT_WRITES);
-  await Promise.all(items.map((server) => slots.run(() => send(server))));
-  terminal.out(`Wrote the line to ${reached} of ${reached + failed} running games of fleet ${fleet}.`);
+  const cluster = clusterOf(session, connection);
+  let isConfirmed = true;
+  const { succeeded, failed } = await forEachGame(connection.client, fleet, terminal, async (server) => {
+    const signal = withWriteLimit(interrupted);
+    if (!(await writeLine(await gameWithInput(cluster, server, signal), line, signal))) isConfirmed = false;
+  });
+  terminal.out(
+    describeWrite(isConfirmed, `${succeeded} of ${succeeded + failed} running games of fleet ${fleet.name}`),
+  );
   if (failed > 0) throw StadionError.alreadyReported("Refused");
 }
+
+const describeWrite = (isConfirmed: boolean, games: string): string =>
+  isConfirmed
+    ? `Wrote the line to ${games}.`
+    : `Sent the line to ${games}. Kubernetes does not confirm that it arrived.`;

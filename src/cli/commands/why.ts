@@ -39,11 +39,11 @@ export function addWhy(program: Command, session: Session): void {
       "\nExamples:\n  npx stadion why arena\n  npx stadion why --match-id match-17\n  npx stadion why arena-x7k2p-9qzwm -o json",
     )
     .action(async (word: string | undefined, options: WhyOptions) => {
-      const { selector, matchId } = options;
-      if ([word, selector, matchId].filter((each) => each !== undefined).length !== 1)
+      const { selector, matchId, world } = options;
+      if ([word, selector, matchId, world].filter((each) => each !== undefined).length !== 1)
         throw new StadionError(
           "Usage",
-          "specify either the name of a game server or fleet, or --selector, or --match-id",
+          "specify either the name of a game server or fleet, or --selector, or --match-id, or --world",
         );
       await reportStoreFailure(session, options.output);
       if (word !== undefined) return whyNamed(session, word, options);

@@ -91,6 +91,13 @@ test.each([
   [["send", "a", "a\x85"], "U+0085"],
   [["send", "a", "a\u2028"], "U+2028"],
   [["send", "a", "é".repeat(2001)], "at most 4000 bytes, found 4002"],
+  [["send", "a", "kick Jos\ufffd"], "kubectl attach"],
+  [["send", "a", "--world", "w", "x"], "the line as one argument"],
+  [["send", "--world", "w", "--match-id", "m", "x"], "cannot be used with"],
+  [["logs", "a", "--world", "w"], "--world"],
+  [["why", "a", "--world", "w"], "--world"],
+  [["exec", "a", "--all", "--", "ls"], "--all needs fleet/NAME"],
+  [["exec", "fleet/arena", "--all", "-i", "--", "ls"], "leave out -i"],
   [["console"], "one game server"],
   [["console", "fleet/arena"], "is a fleet"],
   [["console", "--match-id", ""], "must not be empty"],
@@ -184,6 +191,20 @@ describe("with a cluster", { tags: "linux" }, () => {
     stdio.stdin.end("save\nkick a\rshutdown\nquit\n");
     expect(await ended).toMatchObject({ code: 2, err: expect.stringContaining("U+000D") });
     expect(node.calls).toMatchObject([{ input: "save\n" }]);
+  });
+
+  test.each(["Jos\xe9\nquit\n", "Jos\xe9"])("a piped console refuses %j in Latin-1", async (text) => {
+    const { start, node } = await setUp();
+    const { stdio, ended } = start("console", "a");
+    stdio.stdin.end(Buffer.from(`save\n${text}`, "latin1"));
+    expect(await ended).toMatchObject({ code: 2, err: expect.stringContaining("kubectl attach") });
+    expect(node.calls).toMatchObject([{ input: "save\n" }]);
+  });
+
+  test("send passes on the node's refusal, after which the line cannot arrive", async () => {
+    const { run, node } = await setUp();
+    node.atEndOfInput = (socket) => socket.send(status({ status: "Failure", message: "the input is full" }));
+    expect(await run("send", "a", "x")).toMatchObject({ code: 1, err: "error: the input is full" });
   });
 
   test("a piped console fails if its match ends before its input", { tags: "slow" }, async () => {

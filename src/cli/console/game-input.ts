@@ -1,9 +1,9 @@
 /** Writes lines to a game's standard input. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Transport } from "#kube/transport/transport.ts";
+import { StatusError } from "#api/meta/status.ts";
 import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { RunningGame, whyNoGame } from "./running-game.ts";
+import { type GameCluster, RunningGame, whyNoGame } from "./running-game.ts";
 
 /** With its line break, a line fits one atomic write to a Linux pipe, so that it is never mixed with another. */
 export const MAX_LINE_BYTES = 4000;
@@ -11,6 +11,12 @@ export const WRITE_SECONDS = 8;
 
 /** Throws `StadionError` unless the text is one plain line. Java's `Scanner` also ends a line at U+2028 and U+2029. */
 export function checkLine(line: string): void {
+  // Arguments, terminals and pipes are all decoded with this character in place of other bytes.
+  if (line.includes("\ufffd"))
+    throw new StadionError(
+      "Usage",
+      'a line must be UTF-8, found other bytes or U+FFFD. To send bytes unchanged, use "kubectl attach -i"',
+    );
   const [control] = /[\p{Cc}\u2028\u2029]/u.exec(line) ?? [];
   const code = control?.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
   if (code) throw new StadionError("Usage", `a line must have no control characters, found U+${code}`);
@@ -21,7 +27,7 @@ export function checkLine(line: string): void {
 
 /** Throws `StadionError` unless the server's game is running, and has an input that stays open. */
 export async function gameWithInput(
-  transport: Transport,
+  cluster: GameCluster,
   server: GameServer,
   signal: AbortSignal,
 ): Promise<RunningGame> {
@@ -29,7 +35,7 @@ export async function gameWithInput(
     new StadionError("Refused", `game server ${server.metadata.name} takes no input: ${why}`);
   const why = whyNoGame(server);
   if (why) throw refusal(why);
-  const game = await RunningGame.of(transport, server, signal);
+  const game = await RunningGame.of(cluster, server, signal);
   const { name, stdin, stdinOnce, tty } = game.container;
   if (!stdin) throw refusal(`release it with "stdin: true" on its container ${name}, or with "run --console"`);
   if (stdinOnce)
@@ -50,18 +56,27 @@ export function withWriteLimit(signal: AbortSignal): AbortSignal {
 }
 
 /**
- * Writes a line once. Rejects with the code `AnswerLost` if it may have been written.
+ * Writes a line once, and resolves with whether the node has confirmed it. Rejects with the code `AnswerLost` if it may have been written.
  *
  * Attach acknowledges no single write. But when a client ends its input, the container runtime copies the rest to the
  * container, whose own input stays open, and only then reports success. So each line has its own connection. It asks for
  * no output, because containerd makes a game wait for an attached reader.
  */
-export async function writeLine(game: RunningGame, line: string, signal: AbortSignal): Promise<void> {
+export async function writeLine(game: RunningGame, line: string, signal: AbortSignal): Promise<boolean> {
   using remote = await game.open({ stdin: true, tty: game.container.tty, signal });
   if (await game.isOver(signal)) throw new StadionError("Refused", `${game.ending}, so the line was not written`);
   void remote.write(Buffer.from(`${line}\n`));
   remote.endInput();
   await remote.exitCode().catch((cause: unknown) => {
-    throw new StadionError("AnswerLost", `the write was not confirmed, and is not repeated: ${messageOf(cause)}`);
+    // The local node writes a line whole or not at all.
+    if (remote.confirmsSuccess && cause instanceof StatusError)
+      throw new StadionError("Refused", cause.message, { cause });
+    const hint =
+      game.container.tty && !remote.confirmsSuccess ? ". With tty, CRI-O writes a line but never confirms it" : "";
+    throw new StadionError(
+      "AnswerLost",
+      `the write was not confirmed, and is not repeated: ${messageOf(cause)}${hint}`,
+    );
   });
+  return remote.confirmsSuccess;
 }

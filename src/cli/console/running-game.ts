@@ -13,6 +13,7 @@ import type { Container } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
+import { describeMatchName } from "#diagnosis/ends/find-match.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Reader } from "#kube/client.ts";
 import { openRemoteCommand, type RemoteCommand, type RemoteRequest } from "#kube/remote-command.ts";
@@ -25,10 +26,20 @@ import { goesOn, namesOf } from "#rules/match/decide-match.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, withoutKind } from "../arguments.ts";
-import { type MatchOptions, withMatchOptions } from "../match/match-options.ts";
+import { type MatchOptions, namesMatch, withMatchOptions } from "../match/match-options.ts";
 import type { Session } from "../session.ts";
 
 const CHECK_MS = 1000;
+
+export interface GameCluster {
+  readonly transport: Transport;
+  readonly isLocal: boolean;
+}
+
+export const clusterOf = (session: Session, { transport }: Pick<GameCluster, "transport">): GameCluster => ({
+  transport,
+  isLocal: !session.kubernetes,
+});
 
 export const withGameOptions = (command: Command, session: Session): Command =>
   withMatchOptions(command, "the running match with this ID, in place of a server's name").addOption(
@@ -38,28 +49,34 @@ export const withGameOptions = (command: Command, session: Session): Command =>
 const readerUntil = (transport: Transport, signal: AbortSignal): Reader =>
   createClient({ ...transport, exchange: (request) => transport.exchange({ ...request, signal }) });
 
-/** The name of the server, or undefined with `--match-id`. Throws `StadionError` unless exactly one of them is given. */
-export function serverNameIn(words: readonly string[], { matchId }: MatchOptions): string | undefined {
+/** The name of the server, or undefined if the options name a match. Throws `StadionError` unless exactly one of them is given. */
+export function serverNameIn(words: readonly string[], options: MatchOptions): string | undefined {
   const [word] = words;
-  if (words.length !== (matchId ? 0 : 1) || word === "")
-    throw new StadionError("Usage", `specify one game server or --match-id, found ${JSON.stringify(words.join(" "))}`);
+  if (words.length !== (namesMatch(options) ? 0 : 1) || word === "")
+    throw new StadionError(
+      "Usage",
+      `specify one game server, --match-id or --world, found ${JSON.stringify(words.join(" "))}`,
+    );
   if (word && withoutKind(word, FLEET_KINDS) !== word)
-    throw new StadionError("Usage", `${word} is a fleet: specify one game server. Only "send --all" reaches several`);
+    throw new StadionError(
+      "Usage",
+      `${word} is a fleet: specify one game server. Only "send --all" and "exec --all" reach several`,
+    );
   return word && withoutKind(word, GAME_SERVER_KINDS);
 }
 
 /** The server with this name, or else the one that runs the match. */
 export async function findServer(
-  transport: Transport,
+  { transport }: GameCluster,
   name: string | undefined,
-  { namespace, matchId = "", fleet = "" }: MatchOptions,
+  { namespace, matchId, world, fleet = "" }: MatchOptions,
   signal: AbortSignal,
 ): Promise<GameServer> {
   const client = readerUntil(transport, signal);
   if (name) return client.get(GAMESERVERS, namespace, name);
-  const query = { namespace, matchId, fleet: withoutKind(fleet, FLEET_KINDS) };
+  const query = { namespace, matchId, world, fleet: withoutKind(fleet, FLEET_KINDS) };
   const { state, gameServerName, matchUid, region } = await callMatches(transport, "getMatch", query, signal);
-  const refusal = (why: string) => new StadionError("Refused", `match ${oneLine(matchId)} ${why}`);
+  const refusal = (why: string) => new StadionError("Refused", `${describeMatchName({ matchId, world })} ${why}`);
   if (state === "Ended") throw refusal("has ended");
   const server = await unlessNotFound(client.get(GAMESERVERS, namespace, String(gameServerName)));
   if (server && isInMatch(server) && namesOf(server).matchUids.includes(String(matchUid))) return server;
@@ -79,29 +96,29 @@ export class RunningGame {
   readonly namespace: string;
   readonly name: string;
   readonly container: Container;
-  readonly #transport: Transport;
+  readonly #cluster: GameCluster;
   #server: GameServer;
 
   /** Throws `StadionError` if the server has no running container. */
-  static async of(transport: Transport, server: GameServer, signal: AbortSignal): Promise<RunningGame> {
+  static async of(cluster: GameCluster, server: GameServer, signal: AbortSignal): Promise<RunningGame> {
     const { namespace = "", name = "" } = server.metadata;
     if (isDevelopment(server))
       throw new StadionError("Refused", `game server ${name} was started manually: use the terminal where it runs`);
-    const pod = await unlessNotFound(readerUntil(transport, signal).get(PODS, namespace, name));
+    const pod = await unlessNotFound(readerUntil(cluster.transport, signal).get(PODS, namespace, name));
     // Admission fills in the name, also under Agones.
     const isGame = (each: { readonly name: string }): boolean => each.name === server.spec.container;
     const container = pod?.spec?.containers?.find(isGame);
     // A game can be Ready before the kubelet has reported its start.
     if (!container || !(isActive(server) || pod?.status?.containerStatuses?.find(isGame)?.state?.running))
       throw new StadionError("Refused", `game server ${name} has no process (state ${server.status?.state ?? "none"})`);
-    return new RunningGame(transport, server, container);
+    return new RunningGame(cluster, server, container);
   }
 
-  private constructor(transport: Transport, server: GameServer, container: Container) {
+  private constructor(cluster: GameCluster, server: GameServer, container: Container) {
     this.namespace = server.metadata.namespace ?? "";
     this.name = server.metadata.name ?? "";
     this.container = container;
-    this.#transport = transport;
+    this.#cluster = cluster;
     this.#server = server;
   }
 
@@ -110,9 +127,10 @@ export class RunningGame {
     return `the ${isInMatch(this.#server) ? "match" : "game"} on ${this.name} has ended`;
   }
 
-  open(request: Omit<RemoteRequest, "namespace" | "pod" | "container">): Promise<RemoteCommand> {
+  open(request: Omit<RemoteRequest, "namespace" | "pod" | "container" | "isLocal">): Promise<RemoteCommand> {
     const { namespace, name: pod, container } = this;
-    return openRemoteCommand(this.#transport, { ...request, namespace, pod, container: container.name });
+    const { transport, isLocal } = this.#cluster;
+    return openRemoteCommand(transport, { ...request, isLocal, namespace, pod, container: container.name });
   }
 
   /** Reads the server again. */
@@ -141,7 +159,7 @@ export class RunningGame {
   }
 
   #read(signal: AbortSignal): Promise<GameServer | undefined> {
-    return unlessNotFound(readerUntil(this.#transport, signal).get(GAMESERVERS, this.namespace, this.name));
+    return unlessNotFound(readerUntil(this.#cluster.transport, signal).get(GAMESERVERS, this.namespace, this.name));
   }
 
   #hasLeft(now: GameServer): boolean {

@@ -1,15 +1,14 @@
 /** Prints the log of one game server, running or ended. */
 
-import { CONTAINER_ANNOTATION, GAMESERVER_LABEL } from "#api/agones/constants.ts";
+import { GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { PODS } from "#api/core/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
-import { isNotFound, isUnavailable, type StatusError, unlessNotFound } from "#api/meta/status.ts";
+import { isNotFound, isUnavailable, type StatusError } from "#api/meta/status.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
 import { programName } from "#operations/hints.ts";
-import { openLog } from "#operations/logs.ts";
+import { gameContainer, openLog } from "#operations/logs.ts";
 import type { Outage } from "#operations/outage.ts";
 import type { Session } from "../session.ts";
 import { printLines } from "./print-lines.ts";
@@ -38,7 +37,7 @@ export interface LogContext {
 export async function copyLog(context: LogContext, name: string, prefix = ""): Promise<void> {
   const { connection, session, options, signal, outage } = context;
   const { terminal, kubernetes } = session;
-  const container = options.container ?? (kubernetes && (await gameContainer(context, name)));
+  const container = options.container ?? (await gameContainer(connection.client, options.namespace, name));
   let { tail } = options;
   for (let opened = false; ;) {
     try {
@@ -64,12 +63,6 @@ export async function copyLog(context: LogContext, name: string, prefix = ""): P
       if (opened) tail = 0;
     }
   }
-}
-
-/** Kubernetes needs a container's name when a Pod has several. */
-async function gameContainer({ connection, options }: LogContext, name: string): Promise<string | undefined> {
-  const pod = await unlessNotFound(connection.client.get(PODS, options.namespace, name));
-  return pod?.metadata.annotations?.[CONTAINER_ANNOTATION];
 }
 
 /** Explains why no log is available. */

@@ -1,6 +1,7 @@
 /** `logs fleet/NAME`. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { StatusError, unlessNotFound } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
@@ -30,13 +31,14 @@ export async function printFleetLogs(context: LogContext, fleet: string): Promis
   const labelSelector = `${FLEET_LABEL}=${fleet}`;
   const { items } = await connection.client.list(GAMESERVERS, { namespace, labelSelector });
   const names = items.map(({ metadata }) => metadata.name ?? "").filter((name) => name !== failed);
-  if (failed) {
-    session.terminal.err(`The last server of fleet ${fleet} that failed is ${failed}.`);
-    await printAvailable(context, failed);
-  }
+  if (failed) session.terminal.err(`The last server of fleet ${fleet} that failed is ${failed}.`);
+  const hasFailedLog = failed !== undefined && (await printAvailable(context, failed));
   if (options.follow && exists) return followServers(context, labelSelector, failed);
   if (names.length === 0) session.terminal.err(`Fleet ${fleet} has no game servers.`);
-  for (const name of names) await printAvailable(context, name);
+  let hasLog = false;
+  for (const name of names) if (await printAvailable(context, name)) hasLog = true;
+  if (!hasLog && !hasFailedLog && !options.previous && items.some(isActive))
+    throw new StadionError("Refused", `no log of fleet ${fleet} could be printed`);
 }
 
 /** Only the local cluster keeps logs. An agent that is restarting or outdated offers none. */
@@ -53,12 +55,16 @@ export async function lastFailed(session: Session, namespace: string, fleet: str
 const lacksLog = (error: unknown): boolean =>
   error instanceof StatusError ? error.status.code === 400 : error instanceof StadionError && error.code === "Refused";
 
-/** A fleet's servers come and go, so one without a log does not fail the command. */
-async function printAvailable(context: LogContext, name: string): Promise<void> {
-  await copyLog(context, name, `[${name}] `).catch((error: unknown) => {
+/** Resolves with whether the server had a log. A fleet's servers come and go, so one without it does not fail the command. */
+async function printAvailable(context: LogContext, name: string): Promise<boolean> {
+  try {
+    await copyLog(context, name, `[${name}] `);
+    return true;
+  } catch (error) {
     if (!lacksLog(error)) throw error;
     context.session.terminal.err(`Skipping ${name}: ${messageOf(error)}`);
-  });
+    return false;
+  }
 }
 
 /** Follows the current servers and those that start later, until Ctrl-C or an error. */

@@ -2,12 +2,12 @@
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
-import type { FoundMatch } from "#diagnosis/ends/find-match.ts";
+import { describeMatchName, type FoundMatch, serverOf } from "#diagnosis/ends/find-match.ts";
 import type { MatchOutput } from "#diagnosis/explain/explain-match.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES, sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
-import { openLog } from "#operations/logs.ts";
+import { gameContainer, openLog } from "#operations/logs.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { printBlock, splitBlocks } from "../logs/print-lines.ts";
 import type { Session } from "../session.ts";
@@ -26,7 +26,17 @@ export function matchLog(
   const { client, transport } = connection;
   const { warn } = sourceOf(session, connection);
   if (session.kubernetes) return podMatchLog({ client, transport, warn, signal }, match, options);
-  const { namespace, matchUid } = match;
+  const { namespace, matchUid, gameServerName: name } = match;
+  // The node agent finds the part of a log only for a match with an ID.
+  if (!match.matchId)
+    return (async function* () {
+      if (!(await serverOf(client, match))) throw new NoMatchLog("gone", "its log was not kept");
+      warn("this match has no ID, so this is the output of its whole server");
+      const container = await gameContainer(client, namespace, name);
+      yield* splitBlocks(
+        await openLog(transport, { ...options, namespace, name, container, includeEnded: true, signal }),
+      );
+    })();
   // `matchUid` selects the log, so the request names no Pod.
   const request = { ...options, namespace, name: "-", matchUid, includeEnded: true, signal };
   return (async function* () {
@@ -66,7 +76,7 @@ export function lastMatchOutput(session: Session, connection: Connection, match:
   );
 }
 
-/** `logs --match-id`. */
+/** `logs --match-id` and `logs --world`. */
 export async function printMatchLog(
   session: Session,
   connection: Connection,
@@ -83,7 +93,7 @@ export async function printMatchLog(
   } catch (error) {
     if (session.signal.aborted) return;
     if (!(error instanceof NoMatchLog)) throw error;
-    const subject = `${hasPrinted ? "the rest of " : ""}the log of match ${oneLine(match.matchId)}`;
+    const subject = `${hasPrinted ? "the rest of " : ""}the log of ${describeMatchName(match)}`;
     const output = !hasPrinted && match.ending?.output;
     if (!output)
       throw new StadionError("Refused", `cannot print ${subject}: ${describeMissingLog(session, match, error)}`);

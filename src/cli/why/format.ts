@@ -163,10 +163,10 @@ function endFacts(end: MatchEnd, startedAt = ""): Record<string, string | undefi
 /** Keeps every space, so that the pasted command finds the match. */
 const exactWord = (text: string): string => printable(shellWord(text)).replaceAll("\n", "\\x0a");
 
-const matchLogHint = ({ matchId, fleet, namespace, logProblem }: MatchExplanation, stadion: string): string =>
+const matchLogHint = ({ matchId, world, fleet, namespace, logProblem }: MatchExplanation, stadion: string): string =>
   logProblem
     ? `No full log: ${oneLine(logProblem)}`
-    : `Full log: ${stadion} logs --match-id ${exactWord(matchId)}${fleet ? ` --fleet ${oneLine(fleet)}` : ""}${namespaceFlag(namespace)}`;
+    : `Full log: ${stadion} logs ${world ? `--world ${exactWord(world)}` : `--match-id ${exactWord(matchId)}${fleet ? ` --fleet ${oneLine(fleet)}` : ""}`}${namespaceFlag(namespace)}`;
 
 function listFacts(facts: Readonly<Record<string, string | undefined>>): string[] {
   return Object.entries(facts).flatMap(([name, value]) =>

@@ -41,7 +41,10 @@ interface Trace {
 
 export interface FoundMatch extends Trace, MatchEnd {
   readonly namespace: string;
+  /** Empty for a world's match that has no ID. */
   readonly matchId: string;
+  /** Set if the match was found by it. */
+  readonly world?: string | undefined;
   readonly run?: number | undefined;
   readonly wrapperVerdict?: WrapperVerdict | undefined;
   /** From its record. The output is left out unless it is of this match alone. */
@@ -101,6 +104,28 @@ export async function findMatch(source: Source, { namespace, matchId, fleet }: M
     otherFailures: failures
       .filter((each) => each !== ending && (each.fleetName ?? "") === (trace.fleet ?? ""))
       .map(({ output: _, ...facts }) => facts),
+  };
+}
+
+export const describeMatchName = ({ matchId = "", world }: Partial<Pick<FoundMatch, "matchId" | "world">>): string =>
+  world ? `the match of world ${oneLine(world)}` : `match ${oneLine(matchId)}`;
+
+/** The running match of a world. Rejects if there is none. */
+export async function findWorld({ transport, signal }: Source, namespace: string, world: string): Promise<FoundMatch> {
+  const request = { namespace, world };
+  const answer = (await callMatches(transport, "getMatch", request, signal)) as unknown as Trace & MatchName;
+  const { state, gameServerName, matchUid, matchId, fleet, region, startedAt } = answer;
+  if (state === "Ended") throw new StadionError("Refused", `${describeMatchName({ world })} has ended`);
+  return {
+    ...request,
+    matchId,
+    matchUid,
+    state,
+    gameServerName,
+    fleet: fleet || undefined,
+    region: region || undefined,
+    startedAt: startedAt || undefined,
+    otherFailures: [],
   };
 }
 

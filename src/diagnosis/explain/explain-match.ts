@@ -36,7 +36,7 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
   const wrapperVerdict = match.wrapperVerdict ?? verdictOfMatch(events, startedAt);
   const found: MatchExplanation = {
     kind: "Match",
-    name: matchId,
+    name: matchId || (match.world ?? ""),
     summary:
       state === "Ended"
         ? describeMatchEnd(match, ending)
