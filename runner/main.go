@@ -172,12 +172,12 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 			say("cannot clean up after run %d: %v", number, err)
 			os.Exit(code)
 		}
-		code = game.reportUnseenCode(terminating, code)
+		deciding, cancel := context.WithTimeout(terminating, decisionTimeout)
+		code = game.reportUnseenCode(deciding, code)
 		game.endOutput(code)
 		if game.isLast {
 			os.Exit(code)
 		}
-		deciding, cancel := context.WithTimeout(terminating, decisionTimeout)
 		order = report(deciding, fmt.Sprintf("run=%d&exitCode=%d", number, code), "hold", "start", "exit")
 		if errors.Is(deciding.Err(), context.DeadlineExceeded) {
 			say("exiting, because the SDK server has given no order for %v", decisionTimeout)

@@ -150,12 +150,11 @@ func (game *game) reportUnseenCode(ctx context.Context, code int) int {
 	if code != 0 || !game.hasScript.Load() || game.gameCode.Load() != nil {
 		return code
 	}
-	timeout := decisionTimeout
 	if game.isLast {
-		ctx, timeout = context.Background(), answerTimeout
+		brief, cancel := context.WithTimeout(context.Background(), answerTimeout)
+		defer cancel()
+		ctx = brief
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	if report(ctx, fmt.Sprintf("run=%d&codeUnseen", game.number), "hold", "stop", "exit") == "stop" {
 		return exitCodeLost
 	}

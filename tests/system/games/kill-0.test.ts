@@ -33,7 +33,7 @@ async function play(command: (port: number) => readonly string[], order: string,
     calls.push(url);
     if (url.endsWith("/runner?")) response.end(`start?port=${port}&${order}`);
     else if (url.includes("exitCode=")) response.end("exit");
-    else if (url.startsWith("/stadion")) response.end(url.includes("tcp=") ? "hold" : "wait");
+    else if (url.startsWith("/stadion")) response.end(/tcp=|codeUnseen/.test(url) ? "hold" : "wait");
     else response.end('{"status":{"state":"Allocated"}}');
   }).listen(0, "127.0.0.1");
   await once(sdk, "listening");
