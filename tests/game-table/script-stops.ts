@@ -19,6 +19,9 @@ interface Case {
 
 const TRAP = "trap 'kill $!; wait; exit 0' TERM\n./game & wait";
 
+/** A Pod without the runner has no such variable. */
+const WITH_PORT = ["/bin/sh", "-c", '[ "$PORT" ] || export PORT=7654; exec "$@"', "sh"];
+
 const CASES: readonly Case[] = [
   { name: "a crash above a last line", script: "./game\necho Ended", crashes: true, end: "Completed Unknown 198" },
   { name: "a save above a last line", script: "./game\necho Ended", end: "Completed Clean" },
@@ -56,9 +59,10 @@ export function playScriptStops(cluster: ClusterOptions, wrapper: readonly strin
     const { script, stopTarget, setup } = row;
     const [folder, isWrapped] = [writeFiles({ script }, cleanup), setup.includes("wrapper")];
     const wrapped = [...wrapper, "--ready-on-port", ...(stopTarget ? [`--stop-target=${stopTarget}`] : []), "--"];
-    const command = [...(isWrapped ? wrapped : []), `${folder}/start`];
+    const command = [...(isWrapped ? [...WITH_PORT, ...wrapped] : []), `${folder}/start`];
     const spec = {
       launch: isWrapped ? undefined : { readyOnPort: "game", stopTarget },
+      ports: [{ name: "game", containerPort: 7654 }],
       ...(!setup.includes("reuse") && { reuse: undefined }),
     };
     const fleet = await applyFleet(cluster, { name: "", script, folder, command, graceSeconds: 30, spec }, cleanup);

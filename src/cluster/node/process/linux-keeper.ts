@@ -46,7 +46,7 @@ const HOLD_TRAP = "trap stadion_hold=yes ALRM";
  * The keeper traps signals instead of ignoring them, so that the child gets the default handlers. The subshell keeps the
  * keeper's own messages, such as "Terminated", out of the log. When a held command exits, the keeper suspends itself until
  * the agent has stopped the rest. A script's `kill 0` reaches the keeper too, and has destroyed the exit code of a game that is gone.
- * The keeper has the output pipe open, so a reader that is gone by then was killed.
+ * The keeper has the output pipe open, so a reader that is gone by then was killed. Its `cat` may be alive, or a zombie.
  * The exit file is overwritten in place, which needs no new space. If that fails, the keeper exits with the child's code.
  */
 export const KEEPER = `trap : HUP INT QUIT USR1 USR2
@@ -59,7 +59,8 @@ s=$?
 [ $s = 143 ] && [ "$stadion_term" ] && [ ! "$stadion_hold" ] && read -r game <"${gameFileOf(`$${RUN_VARIABLE}`)}" &&
   [ ! -e /proc/$game ] && s=${EXIT_CODE_LOST}
 [ $s != 0 ] && read -r note <"${notesFileOf(`$${RUN_VARIABLE}`)}" && reader=\${note#'{"reader":{"pid":'} &&
-  [ "$reader" != "$note" ] && ! kill -0 -\${reader%%,*} && printf '\\n%s\\n' '${READER_KILLED}' >>"${logFileOf(`$${RUN_VARIABLE}`)}"
+  [ "$reader" != "$note" ] && reader=\${reader%%,*} && ! { read -r _ _ state _ </proc/$reader/stat && [ $state != Z ]; } &&
+  { [ $s = 141 ] || ! kill -0 -$reader; } && printf '\\n%s\\n' '${READER_KILLED}' >>"${logFileOf(`$${RUN_VARIABLE}`)}"
 [ "$stadion_hold" ] && { echo '{"exitCode":'$s'}' >>"${notesFileOf(`$${RUN_VARIABLE}`)}"; kill -STOP $$; }
 echo $s 1<>"$${RUN_VARIABLE}.exit" && kill -KILL 0
 exit $s`;
