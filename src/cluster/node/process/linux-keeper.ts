@@ -68,8 +68,8 @@ exit $s`;
 /** After this time, the command is assumed to have started. */
 const START_MS = 5000;
 const RETRY_MS = 500;
-/** For the scripts and helpers of a game that has exited while the agent was down or frozen. */
-const CATCH_UP_MS = 5000;
+/** If a game has exited while the agent was down or frozen, its scripts and helpers get their grace period again, up to this. */
+const MAX_CATCH_UP_MS = 30_000;
 const LATE_MS = 2000;
 const KILLED = 137;
 /** Assumed for a held keeper that could not note its command's exit code. */
@@ -230,7 +230,8 @@ export class RunProcess implements HostProcess {
 
   #noteLateness(): void {
     const now = this.#clock.monotonic();
-    if (now - (this.#attendedAt ?? now) > LATE_MS) this.#catchesUpUntil = now + CATCH_UP_MS;
+    if (now - (this.#attendedAt ?? now) > LATE_MS)
+      this.#catchesUpUntil = now + Math.min(this.#noted("stop")?.graceMs ?? Infinity, MAX_CATCH_UP_MS);
     this.#attendedAt = now;
   }
 
@@ -255,7 +256,7 @@ export class RunProcess implements HostProcess {
     await pollUntil(hasEnded, clock, this.#catchesUpUntil - clock.monotonic());
     if (this.#isHeld() && (await membersOf(this.#tree)).length === 0) {
       sendSignal(identity.pid, "SIGCONT");
-      await pollUntil(hasEnded, clock, CATCH_UP_MS);
+      await pollUntil(hasEnded, clock, MAX_CATCH_UP_MS);
     }
     this.#killGroup();
   }
