@@ -1,9 +1,12 @@
 /** The flags that describe a game and its fleet. `run` and `init` take the same ones. */
+
 import { basename } from "node:path";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { RE2JS } from "re2js";
 import { DEFAULT_PATTERN, type Launch, PARAMETER_NAME } from "#api/agones/gameserver/launch.ts";
+import { ENFORCE_MEMORY_ANNOTATION, numberOf } from "#api/core/usage.ts";
 import { escapeDollars } from "#api/core/variables.ts";
+import { quantityOf, quantityToString } from "#api/meta/quantity.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { textProblem, valueProblem } from "#rules/gameserver/parameter-values.ts";
 import { launchWarnings, playersCommandProblem } from "#rules/pod/validate-launch.ts";
@@ -23,6 +26,8 @@ export interface GameOptions extends WrapperOptions {
   readonly inPlace?: boolean;
   readonly reuse?: boolean;
   readonly console?: boolean;
+  /** A quantity. */
+  readonly memory?: string;
   readonly parameter?: ParameterValues;
   /** The names of the parameters that are not private. */
   readonly public?: readonly string[];
@@ -32,6 +37,9 @@ export interface GameOptions extends WrapperOptions {
 export const CONTAINER_PORT = 7654;
 export const MAX_MATCHES = 100;
 const MAX_PLAYERS = 1000;
+const MEMORY_REQUEST = "128Mi";
+const MIN_MEMORY_BYTES = 2 ** 20;
+const MAX_MEMORY_BYTES = 2 ** 50;
 
 /** `defaults` completes the help of the flags whose default depends on the command. */
 export function addGameOptions(
@@ -64,6 +72,7 @@ export function addGameOptions(
       ).conflicts("copy"),
     )
     .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
+    .option("--memory <size>", "stop a game that uses more memory than this, such as 512Mi or 2Gi", memoryLimit)
     .option("--console", "keep the game's standard input open, for the commands console and send")
     .option(
       "--parameter <name=default>",
@@ -92,6 +101,31 @@ export function addGameOptions(
     if (problem) command.error(`error: ${problem}`);
   });
 }
+
+/** In the form that the API stores, so that repeating a command changes nothing. */
+function memoryLimit(text: string): string {
+  const quantity = quantityOf(text);
+  // 512m is a valid quantity, of about half a byte.
+  if (!quantity || (numberOf(text) ?? 0) < MIN_MEMORY_BYTES || (numberOf(text) ?? 0) > MAX_MEMORY_BYTES)
+    throw new InvalidArgumentError("It must be a size from 1Mi to 1Pi with its unit, such as 512Mi or 2Gi.");
+  return quantityToString(quantity);
+}
+
+/** The parts of a Pod template for `--memory`. Without a request of its own, each server would reserve its whole limit. */
+export function memorySettings({ memory }: Pick<GameOptions, "memory">) {
+  if (memory === undefined) return undefined;
+  const request = (numberOf(memory) ?? 0) < (numberOf(MEMORY_REQUEST) ?? 0) ? memory : MEMORY_REQUEST;
+  const metadata = { annotations: { [ENFORCE_MEMORY_ANNOTATION]: "true" } };
+  return { metadata, resources: { requests: { memory: request }, limits: { memory } } };
+}
+
+export const memoryWarnings = (
+  { memory }: Pick<GameOptions, "memory">,
+  platform: string = process.platform,
+): string[] =>
+  memory !== undefined && platform !== "linux"
+    ? ["--memory has no effect on this machine, because the local cluster limits memory only on Linux"]
+    : [];
 
 /** The counter that `--players-command` sets. */
 export const countersFor = ({ playersCommand }: Pick<GameOptions, "playersCommand">) =>

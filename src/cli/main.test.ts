@@ -38,6 +38,7 @@ const COMMANDS = [
     "why",
     "simulate",
     "pause-health",
+    "top",
     "images add",
     "images list",
     "images remove",
@@ -86,7 +87,7 @@ test("a usage error points to the help in at most three lines", async () => {
   expect((await typed("get gs --selecter=a")).err).toContain("Did you mean --selector?");
 });
 
-test.each(["top", "delet", "rain", "match send", "rollout start", "stop --no"])(
+test.each(["stp", "delet", "rain", "match send", "rollout start", "stop --no"])(
   "%s suggests nothing destructive",
   async (words) => {
     const { code, err } = await typed(words);

@@ -49,14 +49,17 @@ const FLEET_COLUMNS: OwnColumns<Fleet> = {
   },
 };
 
+/** From the list or the counter named players, or from player tracking. A counter may be too large for a number. */
+export function playerCount({ status: { lists, counters, players } = {} }: GameServer): number | string | undefined {
+  const counted = counters?.players ?? players ?? undefined;
+  return lists?.players ? (lists.players.values?.length ?? 0) : counted && String(counted.count ?? 0);
+}
+
 const GAMESERVER_COLUMNS: OwnColumns<GameServer> = {
   position: Number.POSITIVE_INFINITY,
   isWide: true,
   cells: {
-    Players: ({ status: { lists, counters, players } = {} }) => {
-      const counted = counters?.players ?? players;
-      return lists?.players ? (lists.players.values?.length ?? 0) : counted && String(counted.count ?? 0);
-    },
+    Players: playerCount,
     Match: (server) => namesOf(server).matchId,
     Build: ({ spec }) => imageOf(spec),
   },

@@ -100,6 +100,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     rollout: async () => (await import("./commands/rollout.ts")).addRollout,
     allocate: async () => (await import("./commands/allocate.ts")).addAllocate,
     match: async () => (await import("./commands/match.ts")).addMatch,
+    top: async () => (await import("./commands/top.ts")).addTop,
     logs: async () => (await import("./commands/logs.ts")).addLogs,
     console: async () => (await import("./commands/console.ts")).addConsole,
     send: async () => (await import("./commands/send.ts")).addSend,

@@ -30,7 +30,7 @@ const FLAG_FIELDS =
   /\.env\[.*\]\.(name|value)$|\.ports\[default\]\.protocol$|\.reuse\.maxMatches$|\.counters\.players\.|\.launch\.(when|stopTarget|parameters\[.*\]\.(name|default|pattern))$/;
 /** `run` gives these a new value only if it is told to. */
 const STATED_FIELDS =
-  /^spec\.(replicas|minReadySeconds|strategy\.type)$|\.(image|stdin)$|\.env\[.*\]\.value$|\.launch\.(when|stopTarget|parameters\[.*\]\.(default|private))$/;
+  /^spec\.(replicas|minReadySeconds|strategy\.type)$|\.(image|stdin|resources\.limits\.memory)$|\.env\[.*\]\.value$|\.launch\.(when|stopTarget|parameters\[.*\]\.(default|private))$/;
 
 /** By path, such as `spec.template.spec.ports[default].protocol`. */
 type Settings = ReadonlyMap<string, JsonValue>;

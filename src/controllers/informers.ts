@@ -7,6 +7,7 @@ import type { Node } from "#api/core/node.ts";
 import type { Container, ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
+import { LAST_USAGE_CONDITION } from "#api/core/usage.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Client } from "#kube/client.ts";
@@ -77,6 +78,8 @@ function addIndexes({ gameServers, gameServerSets, pods }: ControllerInformers):
   pods.addIndex(BY_NODE, ({ spec }) => (spec.nodeName ? [spec.nodeName] : []));
 }
 
+const KEPT_CONDITIONS = ["PodScheduled", "DisruptionTarget", ALL_RESTARTING, LAST_USAGE_CONDITION];
+
 /**
  * Keeps only the Pod fields that controllers use, so that a cache of 10,000 Pods stays small. The status message is set
  * to the cause of failure.
@@ -93,9 +96,7 @@ export function trimPod(pod: Pod): Pod {
   const initContainers = initContainerStatuses.filter(
     ({ state }) => isBlocked(state) || (phase === "Failed" && state?.terminated?.exitCode),
   );
-  const kept = conditions?.filter(
-    ({ type }) => type === "PodScheduled" || type === "DisruptionTarget" || type === ALL_RESTARTING,
-  );
+  const kept = conditions?.filter(({ type }) => KEPT_CONDITIONS.includes(type));
   return {
     apiVersion: pod.apiVersion,
     kind: pod.kind,

@@ -1,4 +1,5 @@
 /** The checks that need more than the cluster's objects: a local cluster's host, or the certificates on Kubernetes. */
+
 import { readStoreFailure } from "#operations/store-health.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -8,6 +9,7 @@ import { readLostTrust } from "./allocations/lost-trust.ts";
 import type { ClusterObjects } from "./allocations/snapshot.ts";
 import { findFixedPorts } from "./host/fixed-port.ts";
 import { findHostProblems } from "./host/host-problems.ts";
+import { findMemoryProblems } from "./host/memory-problems.ts";
 import type { Problem, Unchecked } from "./problems/problem.ts";
 import type { Source } from "./source.ts";
 
@@ -26,10 +28,11 @@ type Objects = Pick<ClusterObjects, "nodes" | "fleets" | "servers">;
 
 export async function runChecks({ client, transport, agent }: Cluster, objects: Objects): Promise<Checks> {
   if (!agent) return readLostTrust(client);
-  const [storeFailure, sockets, containers] = await Promise.all([
+  const [storeFailure, sockets, containers, usage] = await Promise.all([
     readStoreFailure(transport),
     listeningSockets(),
     agent.containers().catch(() => undefined),
+    agent.usage().catch(messageOf),
   ]);
   const [hostProblems, fixedPorts] = await Promise.all([
     findHostProblems(client, { ...objects, containers: containers ?? [], sockets }),
@@ -38,8 +41,10 @@ export async function runChecks({ client, transport, agent }: Cluster, objects: 
   const unchecked = [
     ...(sockets ? [] : [{ what: "the games' ports", why: "this system does not list them" }]),
     ...(containers ? [] : [{ what: "the games' processes", why: "the node agent does not respond" }]),
+    ...(containers && typeof usage === "string" ? [{ what: "memory", why: usage }] : []),
   ];
-  return { storeFailure, hostProblems, fixedPorts, unchecked };
+  const memoryProblems = typeof usage === "string" ? [] : findMemoryProblems(usage, objects);
+  return { storeFailure, hostProblems: [...memoryProblems, ...hostProblems], fixedPorts, unchecked };
 }
 
 const REFRESH_MS = { local: 2000, kubernetes: 30_000 };

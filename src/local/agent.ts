@@ -1,4 +1,5 @@
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { NodeUsage } from "#api/core/usage.ts";
 import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
 
 /** The node agent operations that commands use. `bin` supplies the socket client. */
@@ -13,6 +14,8 @@ export interface AgentPort {
   endedPods(): Promise<readonly AgentEndedPod[]>;
   /** The matches whose logs are kept, running or ended. */
   matches(): Promise<readonly LoggedMatch[]>;
+  /** The last sample of memory and CPU. Rejects if there is none. */
+  usage(): Promise<NodeUsage>;
   /**
    * `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period.
    * With `upgrade`, it rejects with `Conflict` if a game has just begun a match. An agent of 0.11.0 stops regardless.

@@ -69,6 +69,7 @@ test("the agent's pipe requires the token, and rejects every request while there
     containers: () => [],
     matches: async () => [],
     endedPods: vi.fn(),
+    usage: vi.fn(),
     identity: vi.fn(),
     openLog: vi.fn(),
     sessionFor: vi.fn(),

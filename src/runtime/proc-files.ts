@@ -23,6 +23,8 @@ interface Stat {
   readonly hasExited: boolean;
   /** Grows with each child that the process has waited for. */
   readonly childFaults: number;
+  /** The CPU time of the process, and of the children that it has waited for. */
+  readonly cpuTicks: number;
   /** Changes when the process replaces its program, because the kernel chooses it at random. */
   readonly stackAddress: number;
   /** Of a zombie, as a shell would report it. */
@@ -78,6 +80,7 @@ export function readStat(pid: number): Stat | undefined {
     // A process whose main thread has exited looks like a zombie.
     hasExited: "ZX".includes(state) && field(20) <= 1,
     childFaults: field(11),
+    cpuTicks: field(14) + field(15) + field(16) + field(17),
     stackAddress: field(28),
     blocked: field(32),
     ignored: field(33),

@@ -2,11 +2,13 @@
  * Runs the `stadion` CLI in this process, against the real API server on a real socket. Everything stops when the test
  * ends.
  */
+
 import { PassThrough } from "node:stream";
 import { onTestFinished } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import type { NodeUsage } from "#api/core/usage.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { runCommand } from "#cli/main.ts";
@@ -43,6 +45,12 @@ export class FakeAgent implements AgentPort {
   running: AgentIdentity | undefined;
   processes: readonly AgentContainer[] = [];
   ended: readonly AgentEndedPod[] = [];
+  sample: NodeUsage = {
+    sampledAt: 0,
+    windowMs: 3000,
+    host: { totalBytes: 2 ** 33, availableBytes: 2 ** 32, isLow: false },
+    containers: [],
+  };
   /** Accepts connections but never responds. */
   isSilent = false;
   readonly identity = async () => {
@@ -51,6 +59,7 @@ export class FakeAgent implements AgentPort {
   };
   readonly containers = async () => this.processes;
   readonly endedPods = async () => this.ended;
+  readonly usage = async () => this.sample;
   readonly matches = async () => [];
   readonly stop = async () => {
     this.running = undefined;

@@ -24,7 +24,14 @@ export function stadionProgram(): Promise<Command> {
       simpleGameServer: "",
     },
     defaultDataDir: ".stadion",
-    agentAt: () => ({ identity: absent, containers: absent, endedPods: absent, matches: absent, stop: absent }),
+    agentAt: () => ({
+      identity: absent,
+      containers: absent,
+      endedPods: absent,
+      matches: absent,
+      usage: absent,
+      stop: absent,
+    }),
     path: "",
   });
 }

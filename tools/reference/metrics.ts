@@ -15,6 +15,7 @@ import { creationMetrics } from "#controllers/metrics/creation-metrics.ts";
 import { stateMetrics } from "#controllers/metrics/state-metrics.ts";
 import { createClient } from "#kube/api-client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { usageMetrics } from "#local/control-plane/usage-metrics.ts";
 import { createHealthChecks } from "#runtime/health.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import * as prometheus from "#runtime/prometheus.ts";
@@ -69,6 +70,7 @@ function registerStateMetrics(registry: Registry): void {
   const client = createClient({ exchange: unread, watch: unread, text: unread });
   const cache = <T extends KubeObject>(type: ResourceType<T>) =>
     createInformer(client, type, { clock, log: silentLogger });
+  usageMetrics(registry, { agent: { usage: unread }, gameServers: cache(GAMESERVERS) });
   stateMetrics(registry, {
     gameServers: cache(GAMESERVERS),
     gameServerSets: cache(GAMESERVERSETS),

@@ -53,6 +53,7 @@ export const largeFleet: Group = {
     command("describe nodes"),
     command("watch gs", { prints: /harbor-/, isEndless: true }),
     command("status"),
+    command("top", { prints: /harbor-/ }),
     command("why harbor"),
     command("why {server}"),
     command("completion bash -- logs harbor-", { prints: /harbor-/ }),

@@ -28,6 +28,8 @@ export const processes: Group = {
     command("logs --match-id {match}", { prints: /再起動/ }),
     command("get gs -o wide"),
     command("status"),
+    command("top", { prints: /lobby-/ }),
+    command("top fleets"),
     command("run --replicas {quarter} -- ./idle"),
     command("stop --keep-servers"),
     start,

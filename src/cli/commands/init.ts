@@ -6,7 +6,7 @@ import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
 import { imageName, labelName, notEmpty, readableBy } from "../arguments.ts";
-import { addGameOptions, programName } from "../game-options.ts";
+import { addGameOptions, memoryWarnings, programName } from "../game-options.ts";
 import type { InitOptions } from "../init/init.ts";
 import type { Session } from "../session.ts";
 
@@ -44,6 +44,7 @@ Unlike run, it adds an autoscaler. For a game that saves or locks one world, giv
       const flags = definition.opts<Flags>();
       const problem = stopCommandProblem(flags.stopCommand);
       if (problem) throw new StadionError("Usage", problem);
+      for (const warning of memoryWarnings(flags)) session.warn(warning);
       const describesGame =
         Boolean(flags.copy ?? flags.reuse ?? flags.parameter ?? flags.stopTarget) || wrapperFlags(flags).length > 0;
       const { args } = definition;

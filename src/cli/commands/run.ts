@@ -8,6 +8,7 @@ import type { Launch } from "#api/agones/gameserver/launch.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
+import { memoryLimitOf, numberOf } from "#api/core/usage.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
@@ -44,6 +45,8 @@ import {
   type GameOptions,
   launchFor,
   MAX_MATCHES,
+  memorySettings,
+  memoryWarnings,
   parameterWarnings,
   programName,
 } from "../game-options.ts";
@@ -132,7 +135,11 @@ async function run(
   const launch = launchFor(options, flags.length > 0);
   const resolved =
     flags.length > 0 ? [process.execPath, installation.wrapper, ...flags, "--", ...gameCommand] : gameCommand;
-  for (const warning of [...parameterWarnings(command, options), ...(copied?.warnings ?? [])])
+  for (const warning of [
+    ...parameterWarnings(command, options),
+    ...memoryWarnings(options),
+    ...(copied?.warnings ?? []),
+  ])
     session.terminal.err(`Warning: ${warning}`);
   await using connection = session.connect();
   const { client, transport } = connection;
@@ -156,6 +163,7 @@ async function run(
       env: options.env,
       reuse: options.reuse,
       console: options.console,
+      memory: options.memory,
       playersCommand: options.playersCommand,
       launch,
       replicas: options.replicas ?? before?.spec.replicas ?? 1,
@@ -236,6 +244,7 @@ async function run(
       (container) =>
         container.image === image &&
         (!options.console || container.stdin) &&
+        (!options.memory || memoryLimitOf(container) === numberOf(options.memory)) &&
         isDeepStrictEqual(container.env, options.env),
     ) === true;
   const servers = await waitForFleet({
@@ -346,6 +355,7 @@ function typedCommand(command: readonly string[], options: RunOptions): string {
     ...(copy ? [`--copy=${copy}`] : []),
     ...(reuse ? ["--reuse"] : []),
     ...(options.console ? ["--console"] : []),
+    ...(options.memory ? [`--memory=${options.memory}`] : []),
     ...(stopTarget && flags.length === 0 ? [`--stop-target=${stopTarget}`] : []),
   ];
   return `stadion run ${[...words, ...flags, "--", ...command].map(shellWord).join(" ")}`;
@@ -401,7 +411,14 @@ function manifest(
   }: Partial<Omit<RunOptions, "strategy">> & { strategy?: FleetStrategy; launch?: Launch },
 ) {
   const counters = countersFor(options);
-  const container = { name: "game-server", image, ...(env && { env }), ...(options.console && { stdin: true }) };
+  const memory = memorySettings(options);
+  const container = {
+    name: "game-server",
+    image,
+    ...(env && { env }),
+    ...(options.console && { stdin: true }),
+    ...(memory && { resources: memory.resources }),
+  };
   return {
     apiVersion: "agones.dev/v1",
     kind: "Fleet",
@@ -416,7 +433,7 @@ function manifest(
           ...(counters && { counters }),
           ...(reuse && { reuse: { maxMatches: MAX_MATCHES } }),
           ...(launch && { launch }),
-          template: { spec: { containers: [container] } },
+          template: { ...(memory && { metadata: memory.metadata }), spec: { containers: [container] } },
         },
       },
     },

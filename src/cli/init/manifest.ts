@@ -1,13 +1,22 @@
 /** The commented manifest that `init` writes. */
+
 import { Document, isMap, isScalar, isSeq, visit } from "yaml";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
 import { ARCH_LABEL } from "#api/core/node-affinity.ts";
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
+import { ENFORCE_MEMORY_ANNOTATION } from "#api/core/usage.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { LOCAL_COPY_ANNOTATION, LOCAL_FOLDER_ANNOTATION } from "#api/stadion/image-map.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
-import { CONTAINER_PORT, countersFor, type GameOptions, launchFor, MAX_MATCHES } from "../game-options.ts";
+import {
+  CONTAINER_PORT,
+  countersFor,
+  type GameOptions,
+  launchFor,
+  MAX_MATCHES,
+  memorySettings,
+} from "../game-options.ts";
 
 export interface FleetPlan extends GameOptions {
   readonly name: string;
@@ -57,14 +66,16 @@ export function fleetOf(plan: FleetPlan): KubeObject {
   const requests = game ? { cpu: "100m", memory: "128Mi" } : { cpu: "20m", memory: "64Mi" };
   const command = game && [...wrapper, ...typed].map(escapeDollars);
   const nodeSelector = game && { [ARCH_LABEL]: game.architecture };
-  const container = { name: "game", image, command, env, stdin: plan.console, resources: { requests } };
+  const memory = memorySettings(plan);
+  const resources = { ...memory?.resources, requests: { ...requests, ...memory?.resources.requests } };
+  const container = { name: "game", image, command, env, stdin: plan.console, resources };
   const server = {
     ports: [{ name: "default", protocol, containerPort: isFixed ? readyOnPort : CONTAINER_PORT }],
     counters: countersFor(plan),
     reuse: plan.reuse && { maxMatches: MAX_MATCHES },
     launch,
     health: launch?.readyOnPort ? undefined : { initialDelaySeconds: 30, periodSeconds: 5, failureThreshold: 3 },
-    template: { spec: { nodeSelector, containers: [container] } },
+    template: { metadata: memory?.metadata, spec: { nodeSelector, containers: [container] } },
   };
   const fleet = {
     apiVersion: "agones.dev/v1",
@@ -115,6 +126,8 @@ const FLEET_COMMENTS: Comments = {
   initialDelaySeconds: "Raise this if the game takes longer to load.",
   nodeSelector: "Must match the --platform that the image is built for. The local cluster accepts any architecture.",
   stdin: 'Keeps the game\'s input open for "stadion console" and "stadion send".',
+  [ENFORCE_MEMORY_ANNOTATION]:
+    "The local cluster stops a game above its memory limit, and lets it save. Kubernetes always kills such a game at once.",
   resources: "Requests decide how many servers fit on a node. Set them to what a full match uses.",
 };
 

@@ -1,4 +1,5 @@
 /** `match list --ended`. */
+import { mebibytes } from "#api/core/usage.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { oneLine } from "#api/meta/printable.ts";
@@ -28,6 +29,11 @@ const COLUMNS: Readonly<Record<string, (match: PastMatch) => string | number | u
   STOP: ({ stopResult, stopFailure }) => (stopFailure ? `${stopResult}: ${stopFailure}` : stopResult),
 };
 
+const USAGE_COLUMNS: typeof COLUMNS = {
+  "PEAK-MEMORY": ({ peakMemoryBytes }) => peakMemoryBytes && mebibytes(peakMemoryBytes),
+  "CPU-TIME": ({ cpuSeconds }) => (cpuSeconds === undefined ? undefined : formatDuration(cpuSeconds * 1000)),
+};
+
 export async function listEnded(
   session: Session,
   namespace: string,
@@ -46,10 +52,12 @@ export async function listEnded(
   if (!until) session.warn(`namespace ${namespace} has no history. No match has ended there, or the history is off`);
   for (const gap of gaps) session.warn(describeGap(gap));
   if (output !== "table") return session.terminal.out(await formatted(report as unknown as JsonObject, output));
+  const isMeasured = matches.some(({ cpuSeconds }) => cpuSeconds !== undefined);
+  const columns = { ...COLUMNS, ...(isMeasured && USAGE_COLUMNS) };
   const rows = matches.map((match) =>
-    Object.values(COLUMNS).map((cell) => oneLine(`${cell(match) ?? ""}`) || "<none>"),
+    Object.values(columns).map((cell) => oneLine(`${cell(match) ?? ""}`) || "<none>"),
   );
-  if (rows.length > 0) session.terminal.out(`${textTable(Object.keys(COLUMNS), rows)}\n`);
+  if (rows.length > 0) session.terminal.out(`${textTable(Object.keys(columns), rows)}\n`);
   session.terminal.out(describeTotals(totals, filter.since));
   if (until) session.terminal.out(`The history was last written at ${timeText(Date.parse(until))}.`);
 }

@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from "node:http";
 import type { Duplex } from "node:stream";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { NodeUsage } from "#api/core/usage.ts";
 import type { UpgradeResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, parseJson } from "#api/meta/json.ts";
 import { badRequest, isNotFound, type Status, StatusError, statusError } from "#api/meta/status.ts";
@@ -24,6 +25,8 @@ export interface AgentClient {
   endedPods(): Promise<readonly EndedPod[]>;
   /** The matches whose logs are kept, running or ended. */
   matches(): Promise<readonly LoggedMatch[]>;
+  /** The last sample of memory and CPU. Rejects with ServiceUnavailable if there is none. */
+  usage(): Promise<NodeUsage>;
   /** Rejects with `StatusError` if the log does not exist or, as ServiceUnavailable, if no agent is listening. */
   logs(query: PodLogQuery, signal?: AbortSignal): Promise<AsyncIterable<LogPiece>>;
   /** Passes on a client's WebSocket handshake. Rejects with `StatusError`. */
@@ -102,6 +105,15 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
     containers: async () => (await json("/containers")) as readonly ContainerInfo[],
     endedPods: async () => (await json("/ended")) as readonly EndedPod[],
     matches: async () => (await json("/matches")) as readonly LoggedMatch[],
+    usage: async () =>
+      (await json("/usage").catch((error: unknown) => {
+        if (error instanceof AgentSilentError) throw statusError("ServiceUnavailable", error.message);
+        if (!isNotFound(error)) return unavailableIfGone(error);
+        throw statusError(
+          "ServiceUnavailable",
+          "the node agent is from an earlier release, and neither measures nor limits memory. `stadion status` shows what its upgrade waits for.",
+        );
+      })) as NodeUsage,
     logs: async (query, signal) => {
       const path = `/logs?${new URLSearchParams(parametersOf(query))}`;
       return readFrames(await call("GET", path, { signal }).catch(unavailableIfGone));

@@ -18,6 +18,9 @@ test("recreates a deleted socket with mode 0600", async () => {
     identity: () => identity,
     containers: () => [],
     matches: async () => [],
+    usage: () => {
+      throw new Error("no sample");
+    },
     endedPods: async () => [],
     openLog: () => Promise.reject(new Error("no log")),
     sessionFor: () => async () => 0,

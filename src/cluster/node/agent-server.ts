@@ -5,6 +5,7 @@
  *     GET  /containers               every process container: pod, run, process id, log file
  *     GET  /ended                    every deleted pod whose logs are kept, newest first
  *     GET  /matches                  every match whose log is kept, running or ended
+ *     GET  /usage                    the last sample of memory and CPU, as a `NodeUsage`
  *     GET  /logs?namespace&pod&…     the log for a `PodLogQuery`, framed by `log-frames.ts`; errors are a Kubernetes `Status`
  *     GET  /exec?…, /attach?…        a WebSocket for a `StreamQuery` (`streams/channels.ts`)
  *     POST /stop?keep=servers|none   responds, then shuts down gracefully; `keep=none&now=true` ends the grace periods
@@ -16,6 +17,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { addAbortSignal, Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
+import type { NodeUsage } from "#api/core/usage.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { badRequest, StatusError, statusError } from "#api/meta/status.ts";
 import { bearerCheck } from "#net/http/bearer-token.ts";
@@ -77,6 +79,8 @@ export interface AgentServerOptions {
   readonly containers: () => readonly ContainerInfo[];
   readonly endedPods: () => Promise<readonly EndedPod[]>;
   readonly matches: () => Promise<readonly LoggedMatch[]>;
+  /** Throws `StatusError` if there is no sample. */
+  readonly usage: () => NodeUsage;
   readonly openLog: (query: PodLogQuery, signal: AbortSignal) => Promise<AsyncIterable<LogPiece>>;
   readonly sessionFor: (query: StreamQuery) => Session;
   readonly tryClose?: (() => boolean) | undefined;
@@ -150,6 +154,8 @@ async function handle(request: IncomingMessage, response: ServerResponse, option
         return reply(response, 200, await options.endedPods());
       case "GET /matches":
         return reply(response, 200, await options.matches());
+      case "GET /usage":
+        return reply(response, 200, options.usage());
       case "GET /logs":
         return await sendLog(response, logQuery(url.searchParams), options);
       case "GET /exec":

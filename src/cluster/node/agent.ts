@@ -9,6 +9,8 @@ import type { NodeAddress } from "#api/core/node.ts";
 import type { Container, Pod, ResourceList } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { awaitsLaunch } from "#api/core/supervision.ts";
+import type { NodeUsage } from "#api/core/usage.ts";
+import { statusError } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -41,6 +43,7 @@ import { removeStopReport, shutDownPods } from "./shutdown.ts";
 import { type DescribeServer, LogKeepingStore } from "./state/pod-store.ts";
 import { openStateFolder, type StateFolder } from "./state/state-folder.ts";
 import { sessionFor } from "./streams/sessions.ts";
+import { UsageMonitor, type UsageOptions } from "./usage/usage-monitor.ts";
 
 export interface NodeAgentOptions {
   readonly client: Client;
@@ -71,6 +74,8 @@ export interface NodeAgentOptions {
   /** Looks up a pod's game server, whose ending decides how long the logs are kept. */
   readonly describeServer?: DescribeServer;
   readonly watchMatches?: WatchMatches;
+  /** Without it, memory and CPU are not measured. */
+  readonly usage?: UsageOptions | undefined;
   /** Pods are not managed until this resolves, for example once caches have synced. Default: no wait. */
   readonly prepared?: () => Promise<unknown>;
   /** Called when a stop request arrives on the socket. Must abort the signal passed to `run`. */
@@ -154,7 +159,10 @@ class ProcessNodeAgent implements NodeAgent {
     const recorder = createEventRecorder(client, { component: "kubelet", clock, log });
     const matchLogs = new MatchLogs({ folder, kept: endedMatches, clock, log });
     const store = new LogKeepingStore(folder, endedLogs, this.#options.describeServer, matchLogs);
-    const workers = this.#workers(folder, store, recovered, createPodEvents(recorder));
+    const events = createPodEvents(recorder);
+    const workers: PodWorkers = this.#workers(folder, store, recovered, events, (id) => monitor?.usageOf(id));
+    const { usage } = this.#options;
+    const monitor = usage && new UsageMonitor({ ...usage, workers: () => workers.list(), events, clock, log });
     const containers = () => describeContainers(workers, folder);
     const files = () => containers().flatMap(({ state, logFile }) => (state === "running" ? [logFile] : []));
     const keeper = new LogRotator({ files, maxBytes: maxLogBytes, clock, log });
@@ -165,6 +173,7 @@ class ProcessNodeAgent implements NodeAgent {
       containers,
       endedPods: () => endedLogs.list(),
       matches: () => matchLogs.list(),
+      usage: () => lastSample(monitor),
       identity: () => ({
         node: this.#node.nodeName,
         pid: process.pid,
@@ -191,7 +200,11 @@ class ProcessNodeAgent implements NodeAgent {
       name: "pods",
       run: (own) => this.#runPods(workers, folder, store, matchLogs, recovered, own),
     };
-    await runGroups([[server], [recorder, keeper, endedLogs, endedMatches, this.#registration()], [pods]], signal, log);
+    await runGroups(
+      [[server], [recorder, keeper, endedLogs, endedMatches, this.#registration()], monitor ? [pods, monitor] : [pods]],
+      signal,
+      log,
+    );
   }
 
   #workers(
@@ -199,6 +212,7 @@ class ProcessNodeAgent implements NodeAgent {
     store: LogKeepingStore,
     recovered: Map<string, HostProcess>,
     events: ReturnType<typeof createPodEvents>,
+    usageOf: PodWorkerOptions["usageOf"],
   ): PodWorkers {
     const { client, clock, log, host, images, baseEnvironment, environmentFor } = this.#options;
     const shared = { reader: client, node: this.#node, folder, events, clock };
@@ -222,6 +236,7 @@ class ProcessNodeAgent implements NodeAgent {
       runtime,
       handlers,
       attempt: attemptProbe,
+      usageOf,
       events,
       clock,
       log,
@@ -312,6 +327,12 @@ class ProcessNodeAgent implements NodeAgent {
       },
     };
   }
+}
+
+function lastSample(monitor: UsageMonitor | undefined): NodeUsage {
+  if (monitor?.last) return monitor.last;
+  const why = monitor ? "the node agent has no sample yet" : "the local cluster measures memory and CPU only on Linux";
+  throw statusError("ServiceUnavailable", why);
 }
 
 function factsOf({ nodeName, addresses, capacity }: NodeAgentOptions): NodeFacts {

@@ -1,6 +1,8 @@
 /** The interface for running containers, implemented by OS processes, in-process handlers and a simulation. */
+
 import type { Container, Pod } from "#api/core/pod.ts";
 import type { Launch, ReportRun } from "#api/core/supervision.ts";
+import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import type { PortCondition } from "#runtime/wait-for-port.ts";
 import type { RunContact } from "./process/process-host.ts";
 import type { ExecResult, Spawned, Stdio } from "./process/spawn.ts";
@@ -39,6 +41,12 @@ export interface StopContext {
   readonly onBypass?: () => void;
 }
 
+export interface RunningProcess {
+  readonly keeper: ProcessIdentity;
+  /** The number that its launch gave it, if it had one. */
+  readonly run: number | undefined;
+}
+
 /** A container that is running until `ended` resolves. */
 export interface LiveContainer {
   readonly id: string;
@@ -56,6 +64,8 @@ export interface LiveContainer {
   write?(line: Uint8Array): Promise<void>;
   /** The PID of the container's main process, if it has one. */
   pid?(): number | undefined;
+  /** Identifies its processes, if it has any. */
+  process?(): RunningProcess | undefined;
   /** The ports, such as `UDP/7000`, that another program had when the process started. */
   takenPorts?(): readonly string[] | undefined;
   readonly launch?: LaunchSettings | undefined;

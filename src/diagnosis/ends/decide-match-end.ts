@@ -1,9 +1,11 @@
 /** How a match ended. The match service owns that. Its server's record, and then a kept log, stand in for a missing answer. */
+
 import type { StopFailure } from "#api/core/container-exit.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
 import { isFailedMatch } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { outcomeOf } from "#rules/endings/match-outcome.ts";
+import { hasNoStop } from "#rules/match/decide-stop.ts";
 
 /** The fields have the names and formats of the match service. */
 export interface MatchEnd {
@@ -44,7 +46,11 @@ export function decideMatchEnd({ answer = {}, ending, seen }: EndEvidence): Matc
   const isOpen = !own && !answer.outcome && !!answer.endCause;
   const storedAt = (answer.endedAtExact && answer.endedAt) || ending?.matchEndedAt || timeText(seen?.storedTime);
   const stopFailure = answer.stopFailure || ending?.stopFailure;
-  const unseenStop = isOpen ? undefined : outcomeOf(endCause) === "Failed" ? "None" : "Unknown";
+  const unseenStop = isOpen
+    ? undefined
+    : hasNoStop(outcomeOf(endCause), own?.matchEndReason ?? seen?.reason)
+      ? "None"
+      : "Unknown";
   return {
     outcome: isAnswered ? answer.outcome : isOpen ? undefined : outcomeOf(endCause),
     endCause,

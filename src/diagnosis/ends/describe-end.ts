@@ -54,6 +54,9 @@ function exitClause({ exitCode, signal, stopExitCode }: Cause): string {
 function stopClause(cause: Cause): string {
   const { stopExitCode, stopFailure } = cause;
   if (skippedRecovery(cause)) return `, and the start script was ended before its crash recovery${exitClause(cause)}`;
+  // The host may have run low before the grace period ended.
+  if (cause.reason === "OutOfMemory" && stopFailure === "Killed")
+    return `, and was killed before it had stopped${exitClause(cause)}`;
   if (!stopExitCode || stopFailure) return describeFailedStop(stopFailure) + exitClause(cause);
   return stopExitCode === EXIT_CODE_LOST
     ? ", but a start script hid the game's exit code, so the game may have crashed or not saved"

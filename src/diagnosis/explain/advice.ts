@@ -17,7 +17,7 @@ const PASS_ON_EXIT_CODE =
 const BY_REASON: Partial<Record<EndReason, string>> = {
   Crashed: `${READ_OUTPUT} A game that ends on purpose must call Shutdown() or exit with 0. ${NORMAL_EXIT_CODES}`,
   ExitCodeLost: PASS_ON_EXIT_CODE,
-  OutOfMemory: "Raise resources.limits.memory of the game's container, or look for a leak.",
+  OutOfMemory: "Raise resources.limits.memory of the game's container (--memory of run), or look for a leak.",
   HealthTimeout: "Look for a hang, and check that the game calls Health() within health.periodSeconds.",
   NeverReady: "The game must call Ready() and keep running. If it loads slowly, raise health.initialDelaySeconds.",
   LaunchFailed: `Check that the game accepts the allocation's parameters, and keeps running. ${READ_OUTPUT}`,
@@ -93,6 +93,7 @@ export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   if (mayHideCrash(failure)) return HIDDEN_CRASH;
   if (skippedRecovery(failure)) return SKIPPED_RECOVERY;
   if (failure.stopExitCode === EXIT_CODE_LOST) return HIDDEN_CODE;
+  if (reason === "OutOfMemory") return `${BY_REASON[reason]}${stopFailure ? " Check the game's save." : ""}`;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
   if (reason === "NeverReady" && exitCode === 0)
     return (stateSeconds?.starting ?? 0) < SLOW_START_SECONDS

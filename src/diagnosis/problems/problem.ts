@@ -13,6 +13,8 @@ export const PROBLEM_TITLES = {
   ServerFailed: "Server has failed",
   StopFailed: "Game failed to stop",
   Abandoned: "Server was allocated to a caller that had left",
+  AboveMemoryLimit: "Game is above its memory limit",
+  LowMemory: "Host is low on memory",
   LocalHost: "Problem on this host",
 } as const;
 export type ProblemReason = keyof typeof PROBLEM_TITLES;

@@ -38,9 +38,11 @@ import { type ApiListeners, openListeners } from "./api-listeners.ts";
 import { wireClusterServices } from "./cluster-services.ts";
 import { type EmbeddedApi, openEmbeddedApi, openStore } from "./embedded-api.ts";
 import { followLiveServers } from "./live-servers.ts";
+import { metricsGroup } from "./metrics-group.ts";
 import { type ServiceSettings, serviceListeners } from "./service-listeners.ts";
 import { localServiceResolver } from "./service-resolver.ts";
 import { snapshotCollector } from "./snapshot-collector.ts";
+import { usageMetrics } from "./usage-metrics.ts";
 
 export interface ControlPlaneOptions extends ServiceSettings {
   readonly apiPort: number;
@@ -111,6 +113,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     gates,
     clock,
   });
+  usageMetrics(registry, { agent, gameServers });
   const metrics = createAllocationMetrics(registry);
   const engine = new AllocationEngine({
     metrics,
@@ -165,7 +168,10 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
       localWarningsAdmission(controllers.informers.nodes.lister, client),
       pendingUpgradeAdmission(dataDir),
     ],
-    groups: [allocationGroup({ allocate, matches, gates, stopping: stop, countMistakes, clock })],
+    groups: [
+      allocationGroup({ allocate, matches, gates, stopping: stop, countMistakes, clock }),
+      metricsGroup({ agent, client }),
+    ],
     definitions: buildCustomResourceDefinitions({ gates }),
     version,
     clock,

@@ -196,9 +196,13 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   works("restartPolicy restartPolicyRules", "As on Kubernetes. `Always` makes an init container a sidecar."),
   works("resources.requests.cpu resources.requests.memory", "Counted against the node's capacity."),
   ...identityRules("runAsUser runAsGroup"),
+  works(
+    "resources.limits.memory",
+    "Defaults the request. A game above it gets a warning, or [is stopped](memory-and-cpu.md#memory-limits) if its Pod has `stadion.dev/enforce-memory-limit`.",
+  ),
   harmless(
-    "resources.limits.cpu resources.limits.memory",
-    "Default the requests, but do not cap the process. The Node's `stadion.dev/not-enforced` annotation says so.",
+    "resources.limits.cpu",
+    "Defaults the request, but does not cap the process. The Node's `stadion.dev/not-enforced` annotation says so.",
   ),
   harmless("resources.*.ephemeral-storage", "Disk use is not counted."),
   harmless("imagePullPolicy resizePolicy", "Nothing is pulled or resized."),

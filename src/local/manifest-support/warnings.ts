@@ -5,6 +5,8 @@ import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { InertKind } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";
+import { ENFORCE_MEMORY_ANNOTATION, memoryLimitOf } from "#api/core/usage.ts";
+import { quoted } from "#api/meta/quote.ts";
 import { canSwitchUsers } from "#cluster/node/process/switch-user.ts";
 import {
   CONTAINER_FIELDS,
@@ -51,7 +53,16 @@ export function serverWarnings(spec: GameServerSpec, isReplicated: boolean, mach
         `portPolicy None on the local cluster: All servers share one address, so only one can listen on port ${containerPort}. Use Dynamic to run more.`,
       );
   }
-  return warnings;
+  const idle = whyNotEnforced(spec, machine);
+  return idle ? [...warnings, `annotation ${ENFORCE_MEMORY_ANNOTATION} has no effect: ${idle}`] : warnings;
+}
+
+function whyNotEnforced(spec: GameServerSpec, { platform }: Machine): string | undefined {
+  const value = spec.template.metadata?.annotations?.[ENFORCE_MEMORY_ANNOTATION] ?? "false";
+  if (value === "false") return undefined;
+  if (value !== "true") return `Its value must be "true" or "false", but is ${quoted(value)}.`;
+  if (!memoryLimitOf(gameContainer(spec))) return "The game's container has no resources.limits.memory.";
+  return platform === "linux" ? undefined : "The local cluster limits memory only on Linux.";
 }
 
 function ruleWarnings(rules: readonly FieldRule[], context: Omit<FieldContext, "name">): readonly string[] {

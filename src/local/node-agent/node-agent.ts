@@ -25,6 +25,7 @@ import { readNodeName, saveNodeName } from "../node-name.ts";
 import { followDevelopmentServers } from "./development-servers.ts";
 import { clusterImages } from "./image-resolver.ts";
 import { matchFacts } from "./match-facts.ts";
+import { gameUsage } from "./memory-limits.ts";
 import { describeNode, type NodeSettings } from "./node-settings.ts";
 import { gameServerPortEnvironment, serverOf } from "./port-environment.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
@@ -120,6 +121,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     environmentFor: gameServerPortEnvironment(gameServers.lister, client),
     describeServer: serverFacts(gameServers),
     watchMatches: matchFacts(gameServers, clock),
+    usage: gameUsage(client, clock),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
     tryClose: sdkServers.tryClose,

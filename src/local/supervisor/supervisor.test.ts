@@ -97,6 +97,7 @@ function supervise(controlPlane: string, options: Partial<SupervisorOptions> = {
       containers: async () => [],
       matches: async () => [],
       endedPods: async () => [],
+      usage: () => Promise.reject(new Error("no sample")),
       stop: async (keep, { upgrade } = {}) => {
         if (upgrade && agent.hasNewMatch) throw statusError("Conflict", "a game has just begun a match");
         record(`agent told to stop, keeping ${keep}`);

@@ -69,8 +69,10 @@ export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | u
 }
 
 /** True if a working game is asked to stop. Other games have already failed, or have nothing to save. */
-export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer): boolean =>
-  (END_REASONS[reason].group !== "Failed" || reason === "MaxAllocatedSeconds") &&
+export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer, ended: GameServer = lastSeen): boolean =>
+  (END_REASONS[reason].group !== "Failed" ||
+    reason === "MaxAllocatedSeconds" ||
+    storedEndReason(ended) === "OutOfMemory") &&
   reason !== "TestPassed" &&
   reason !== "ExitCodeLost" &&
   reason !== "SdkStreamLost" &&

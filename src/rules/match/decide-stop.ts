@@ -47,6 +47,8 @@ export function stopWithoutServer(stop: Stop, elapsedMs: number): Stop {
 
 export interface StopSnapshot {
   readonly outcome: MatchOutcome;
+  /** The match's `endReason`. */
+  readonly reason?: string;
   readonly stop: Stop;
   /** That of the game's container, if it has been seen. */
   readonly exit: Exit | undefined;
@@ -54,9 +56,15 @@ export interface StopSnapshot {
   readonly elapsedMs: number;
 }
 
-/** A game that has failed has no stop to wait for, as in `isOrderlyStop`. */
-export function decideStop({ outcome, stop, exit, elapsedMs }: StopSnapshot): StopReport {
-  if (outcome === "Failed") return NO_STOP;
+/**
+ * A game that has failed has no stop to wait for, as in `isOrderlyStop`, unless it was asked to stop for its memory.
+ * If the kernel has killed it, its match's `endReason` is `Unhealthy`.
+ */
+export const hasNoStop = (outcome: MatchOutcome, reason: string | undefined): boolean =>
+  outcome === "Failed" && reason !== "OutOfMemory";
+
+export function decideStop({ outcome, reason, stop, exit, elapsedMs }: StopSnapshot): StopReport {
+  if (hasNoStop(outcome, reason)) return NO_STOP;
   if (outcome === "Unknown") return UNKNOWN_STOP;
   if (!("awaits" in stop)) return stop;
   if (exit && stop.awaits === "container") return stopResultOf(exit);

@@ -94,6 +94,14 @@ spec:
                         type: integer
                         format: int32
                         description: The exit code of a stop that was not clean.
+                      peakMemoryMiB:
+                        type: integer
+                        format: int32
+                        description: The most memory in a sample of its game, on the local cluster.
+                      cpuSeconds:
+                        type: integer
+                        format: int32
+                        description: The CPU time of its game, on the local cluster.
                   description: The ended matches.
               description: The page.
           required:

@@ -2,6 +2,7 @@
 
 import { restartsAfter } from "#api/core/container-exit.ts";
 import type { Pod } from "#api/core/pod.ts";
+import type { RunUsage } from "#api/core/usage.ts";
 
 /** A completed run of a container. Times are milliseconds since the epoch. */
 export interface Termination {
@@ -11,6 +12,7 @@ export interface Termination {
   readonly containerID?: string;
   readonly startedAt?: number;
   readonly finishedAt: number;
+  readonly usage?: RunUsage;
 }
 
 export interface Stopping {

@@ -1,13 +1,16 @@
 /** Tracks a pod's containers: their state, running instances and probes. Decisions are made in `decide-pod.ts`. */
+
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import { type Container, type ContainerPort, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
 import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
+import type { RunUsage } from "#api/core/usage.ts";
 import { type Clock, MAX_TIMER_MS } from "#runtime/clock.ts";
 import type {
   ContainerEnd,
   ContainerRuntime,
   IdleContainer,
   LiveContainer,
+  RunningProcess,
   StartResult,
 } from "../container-runtime.ts";
 import { initialViews, type RecoveredPod } from "../state/recover-pod.ts";
@@ -28,6 +31,8 @@ export interface PodContainersOptions {
   /** If absent, probes are disabled and every running container is healthy. */
   readonly attempt?: (probe: Probe, target: ProbeTarget) => Promise<ProbeResult>;
   readonly events: PodEvents;
+  /** What the run with this container ID has used. */
+  readonly usageOf?: (containerID: string) => RunUsage | undefined;
   readonly clock: Clock;
   /** The newest version of the pod. */
   readonly pod: () => Pod;
@@ -70,6 +75,8 @@ export class PodContainers {
   readonly #hooks = new Map<string, AbortController>();
   /** Containers whose skipped command was reported, so that a probe does not repeat the warning. */
   readonly #warned = new Set<string>();
+  /** The runs that were killed for their memory before anything had stored that cause. */
+  readonly #oomKilled = new Set<string | undefined>();
   readonly handlerNames: ReadonlySet<string>;
   readonly #detaching = new AbortController();
   readonly #starts = new AbortController();
@@ -105,6 +112,10 @@ export class PodContainers {
 
   pidOf(name: string): number | undefined {
     return this.#live.get(name)?.pid?.();
+  }
+
+  processOf(name: string): RunningProcess | undefined {
+    return this.#live.get(name)?.process?.();
   }
 
   takenPortsOf(name: string): readonly string[] {
@@ -370,7 +381,9 @@ export class PodContainers {
     this.#endProbes.delete(name);
     this.#cancelHook(name);
     this.#live.delete(name);
-    const last = { ...end, containerID, startedAt: running?.startedAt };
+    const usage = containerID && this.#options.usageOf?.(containerID);
+    const reason = this.#oomKilled.delete(containerID) && end.exitCode !== 0 ? "OOMKilled" : end.reason;
+    const last = { ...end, reason, containerID, startedAt: running?.startedAt, ...(usage && { usage }) };
     const restartCount = (this.#views.get(name)?.restartCount ?? 0) + 1;
     this.#set(name, startsAgain ? { state: NOT_STARTED, restartCount, last } : { state: { kind: "ended", end: last } });
     const { events, pod } = this.#options;
@@ -401,6 +414,12 @@ export class PodContainers {
     const stop = (): void => live?.stop({ port: gamePortOf(spec), graceMs, onBypass });
     if (live && spec?.lifecycle?.preStop) void this.#runHook(spec, live, "preStop").then((result) => result && stop());
     else stop();
+  }
+
+  /** Unless the cause `isStored`, the container's status has to show it. */
+  killForMemory(name: string, isStored: boolean): void {
+    if (!isStored) this.#oomKilled.add(this.#live.get(name)?.id);
+    this.kill(name);
   }
 
   kill(name: string): void {

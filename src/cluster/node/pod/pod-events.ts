@@ -25,6 +25,7 @@ export interface PodEvents {
   readonly portTaken: Write;
   /** A game got its stop signal here, but would not on Kubernetes. */
   readonly signalNotPassedOn: Write;
+  readonly aboveMemoryLimit: Write;
   /** Keys under `envFrom` are not valid variable names. */
   readonly skippedVariables: Write;
 }
@@ -50,6 +51,7 @@ export function createPodEvents(recorder: EventRecorder): PodEvents {
     notListening: warnOwner("PortNotListening"),
     portTaken: warnOwner(PORT_TAKEN),
     signalNotPassedOn: warnOwner("SignalNotPassedOn"),
+    aboveMemoryLimit: warnOwner("AboveMemoryLimit"),
     skippedVariables: warnOwner("InvalidEnvironmentVariableNames"),
   };
 }

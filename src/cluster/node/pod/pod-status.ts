@@ -9,6 +9,7 @@ import type {
   PodPhase,
   PodStatus,
 } from "#api/core/pod.ts";
+import { LAST_USAGE_CONDITION, usageEntry } from "#api/core/usage.ts";
 import { timeText } from "#api/meta/time.ts";
 import { hasFailedInit, isInitialized, isLive, isPastDeadline, type PodSnapshot } from "./decide-pod.ts";
 import { type ContainerView, isFinal, isSidecar, restartAt, type Termination } from "./decide-restart.ts";
@@ -177,6 +178,7 @@ function conditionsOf(snapshot: PodSnapshot, phase: PodPhase): readonly PodCondi
     { type: "Ready", ...ready },
     { type: "ContainersReady", ...ready },
     { type: "PodScheduled", status: "True" },
+    ...usageCondition(snapshot),
   ];
   const before = pod.status?.conditions ?? [];
   return [
@@ -188,6 +190,14 @@ function conditionsOf(snapshot: PodSnapshot, phase: PodPhase): readonly PodCondi
     }),
     ...before.filter(({ type }) => !own.some((condition) => condition.type === type)),
   ];
+}
+
+function usageCondition({ containers }: PodSnapshot): PodCondition[] {
+  const entries = [...containers].flatMap(([name, { state, last }]) => {
+    const usage = (state.kind === "ended" ? state.end : last)?.usage;
+    return usage ? usageEntry(name, usage) : [];
+  });
+  return entries.length > 0 ? [{ type: LAST_USAGE_CONDITION, status: "True", message: entries.join(" ") }] : [];
 }
 
 function readiness(phase: PodPhase, unready: readonly Container[]): Omit<PodCondition, "type"> {

@@ -6,10 +6,12 @@
  *
  * Level-triggered: every poke decides from the full current state, so the type and number of events do not matter.
  */
+
 import { DEFAULT_GRACE_SECONDS, type Pod, type PodStatus } from "#api/core/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Semaphore } from "#runtime/semaphore.ts";
+import type { RunningProcess } from "../container-runtime.ts";
 import { recordOf, recoverViews } from "../state/recover-pod.ts";
 import type { PodRecord, PodStore } from "../state/state-folder.ts";
 import { decidePod, isComplete, type PodAction, type PodMode, type PodSnapshot } from "./decide-pod.ts";
@@ -78,6 +80,15 @@ export class PodWorker {
   /** The PID of the container's main process. */
   pidOf(container: string): number | undefined {
     return this.#containers.pidOf(container);
+  }
+
+  processOf(container: string): RunningProcess | undefined {
+    return this.#containers.processOf(container);
+  }
+
+  killForMemory(container: string, isStored: boolean): void {
+    this.#containers.killForMemory(container, isStored);
+    this.poke();
   }
 
   reach(container: string): ReachableContainer | undefined {

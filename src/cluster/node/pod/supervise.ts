@@ -62,6 +62,7 @@ export function awaitLaunch(idle: IdleContainer, supervision: Supervision): Live
     kill: halting("kill"),
     write: (line) => live?.write?.(line) ?? Promise.reject(new Error("the line was not written: no game is running")),
     pid: () => live?.pid?.(),
+    process: () => live?.process?.(),
     takenPorts: () => live?.takenPorts?.(),
   };
 }

@@ -169,6 +169,7 @@ class ProcessRuntime implements ContainerRuntime {
       ...containerExec(this.#options.host, process.runFile),
       write: (line) => process.write(line),
       pid: () => process.mainProcess(),
+      process: () => ({ keeper: process.identity, run: launch?.run }),
       takenPorts: () => readNotes(process.runFile).find((note) => note.takenPorts)?.takenPorts,
       waitForPort: async (condition) => {
         await waitForPort({ ...condition, family: familyOf(process) });

@@ -393,7 +393,7 @@ function verdictOf(moment: Moment, around: Surroundings): EndingVerdict {
   return {
     ending: describeEnding({ ...moment, reason, pod }),
     exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
-    isOrderly: endedBetweenRuns(server) || isOrderlyStop(reason, before ?? server),
+    isOrderly: endedBetweenRuns(server) || isOrderlyStop(reason, before ?? server, server),
     hasPod: pod !== undefined,
   };
 }
