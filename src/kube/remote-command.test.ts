@@ -1,6 +1,6 @@
 /** A scripted WebSocket server stands in for Kubernetes. */
 import { once } from "node:events";
-import { createServer } from "node:http";
+import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type WebSocket, WebSocketServer } from "ws";
@@ -12,7 +12,9 @@ const SUCCESS = Buffer.from('\x03{"status":"Success"}');
 
 async function open(request: Partial<RemoteRequest>) {
   const server = createServer().listen(0, "127.0.0.1");
-  const connected = once(new WebSocketServer({ server }), "connection");
+  // As the kubelet does, it refuses a client that accepts only JSON.
+  const verifyClient = ({ req }: { req: IncomingMessage }): boolean => req.headers.accept === "*/*";
+  const connected = once(new WebSocketServer({ server, verifyClient }), "connection");
   await once(server, "listening");
   const transport = httpTransport({ origin: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
   const target = { namespace: "default", pod: "a", container: "game", command: ["cat"] };

@@ -63,6 +63,8 @@ async function connectWith(protocol: string, transport: Transport, request: Remo
   await transport.text({
     method: "GET",
     path: `${pathOf(PODS, namespace, pod, command ? "exec" : "attach")}?${query}`,
+    // The kubelet gets this header with version 4, and refuses a request that accepts only JSON.
+    accept: "*/*",
     signal,
     upgrade: (options) => {
       let call!: ClientRequest;
