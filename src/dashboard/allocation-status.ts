@@ -16,8 +16,12 @@ export const MAX_PROBLEMS = 20;
 const MAX_CAUSES = 4;
 const MAX_FLEETS = 8;
 
+type Context = Pick<ViewContext, "cache" | "now" | "isLocal" | "commandPrefix"> & {
+  readonly query: { readonly namespace: string };
+};
+
 /** With `fleet`, it is that of a cluster in which it is the only one. */
-export function diagnosisOf(context: ViewContext, ends: readonly ServerEnd[], fleet?: Fleet): Diagnosis {
+export function diagnosisOf(context: Context, ends: readonly ServerEnd[], fleet?: Fleet): Diagnosis {
   const { cache, query } = context;
   const { namespace } = query;
   const own = <T extends KubeObject>(source: Source<T>): readonly T[] =>

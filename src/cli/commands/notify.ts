@@ -1,0 +1,59 @@
+import { hostname } from "node:os";
+import { type Command, Option } from "commander";
+import { StadionError } from "#operations/errors.ts";
+import { systemClock as clock } from "#runtime/clock.ts";
+import { labelName, readableBy } from "../arguments.ts";
+import { Announcer } from "../notify/announcer.ts";
+import { FollowedCluster } from "../notify/follow-cluster.ts";
+import { FORMATS, type FormatName } from "../notify/formats.ts";
+import { Webhook } from "../notify/webhook.ts";
+import { readWebhookUrl } from "../notify/webhook-url.ts";
+import { oneLine } from "../output.ts";
+import type { Session } from "../session.ts";
+
+const LOOK_MS = 2000;
+
+interface NotifyFlags {
+  readonly urlFile: string;
+  readonly format: FormatName;
+  readonly namespace?: string;
+  readonly test?: boolean;
+}
+
+/** `notify`: posts failures and problems to a webhook until it is stopped. */
+export function addNotify(program: Command, session: Session): void {
+  program
+    .command("notify")
+    .description("watch the cluster, and post failures and problems to a webhook")
+    .requiredOption("--url-file <file>", "a file that holds the webhook's URL")
+    .addOption(new Option("--format <format>", "the kind of webhook").choices(Object.keys(FORMATS)).default("json"))
+    .option("-n, --namespace <name>", "watch only this namespace; all by default", readableBy(labelName))
+    .option("--test", "send one message, and exit")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  npx stadion notify --url-file webhook.txt --format slack --test\n  npx stadion notify --url-file webhook.txt --format discord --context production",
+    )
+    .action((flags: NotifyFlags) => notify(session, flags));
+}
+
+async function notify(session: Session, { urlFile, format, namespace, test }: NotifyFlags): Promise<void> {
+  const { kubernetes, terminal, interrupted } = session;
+  const [url, cluster] = [await readWebhookUrl(urlFile), kubernetes?.name ?? hostname()];
+  const webhook = new Webhook({ url, format, cluster, clock, warn: (message) => test || session.warn(message) });
+  if (test) {
+    webhook.add([{ kind: "Test", state: "Happened", text: "This is a test. Failures and problems will appear here." }]);
+    const failure = await webhook.flush(interrupted);
+    if (failure) throw new StadionError("Refused", failure);
+    return terminal.out("The webhook accepted the message.");
+  }
+  const announcer = new Announcer(clock.now());
+  await using followed = new FollowedCluster(session, clock, namespace);
+  terminal.err("Watching for failures and problems. Ctrl-C stops it.");
+  while (!interrupted.aborted) {
+    const notices = announcer.observe(followed.look(), clock.monotonic());
+    for (const { text } of notices) terminal.out(oneLine(text));
+    webhook.add(notices);
+    await webhook.flush(interrupted);
+    await clock.sleep(LOOK_MS, interrupted).catch(() => {});
+  }
+}
