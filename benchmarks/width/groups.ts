@@ -1,5 +1,6 @@
 import { endedMatches } from "./groups/ended-matches.ts";
 import { files } from "./groups/files.ts";
+import { history } from "./groups/history.ts";
 import { largeFleet } from "./groups/large-fleet.ts";
 import { largeObjects } from "./groups/large-objects.ts";
 import { manyFleets } from "./groups/many-fleets.ts";
@@ -12,6 +13,7 @@ export const GROUPS: readonly Group[] = [
   largeFleet,
   manyFleets,
   endedMatches,
+  history,
   largeObjects,
   revisions,
   processes,

@@ -1,0 +1,24 @@
+/** Entries and pages of the match history, with names of a usual length. */
+import { randomUUID } from "node:crypto";
+import { MATCHHISTORIES, type StoredEnd } from "#api/endings/history.ts";
+import { FULL_PAGE } from "#controllers/endings/history-pages.ts";
+import type { Client } from "#kube/client.ts";
+
+export function storedEnd(): StoredEnd {
+  const [time, server] = [new Date().toISOString(), `battle-royale-x7k2p-${randomUUID().slice(0, 5)}`];
+  const names = { matchUid: `${randomUUID()}/1234567890`, server, fleet: "battle-royale", match: randomUUID() };
+  return { ...names, revision: 12, startedAt: time, endedAt: time, cause: "Completed", stop: "Clean" };
+}
+
+export async function fillHistory(client: Pick<Client, "create">, ends: number): Promise<void> {
+  const first = Date.now() - ends;
+  for (let page = 0; page < ends / FULL_PAGE; page++) {
+    const time = new Date().toISOString();
+    await client.create(MATCHHISTORIES, {
+      apiVersion: "stadion.dev/v1",
+      kind: MATCHHISTORIES.kind,
+      metadata: { namespace: "default", name: `${first + page}` },
+      spec: { follows: `${first + page - 1}`, since: time, until: time, ends: Array.from({ length: FULL_PAGE }, storedEnd) },
+    });
+  }
+}
