@@ -1,6 +1,7 @@
 /** The words for the end of a server or a match. */
 import { EXIT_CODE_LOST, RECOVERY_SKIPPED } from "#api/core/container-exit.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
+import { READER_KILLED } from "#api/core/supervision.ts";
 import { describeFailedStop, END_REASONS, type EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { signalOf } from "#rules/endings/game-exit.ts";
@@ -31,7 +32,11 @@ const WITHOUT_MATCH_CLAUSE = [
   "ExitCodeLost",
 ];
 
-function summaryOf({ reason, inMatch, lastState, signal }: Cause): string {
+export const lostItsReader = ({ output }: Pick<Ending, "output">): boolean =>
+  output?.trimEnd().endsWith(READER_KILLED) === true;
+
+function summaryOf({ reason, inMatch, lastState, signal, output }: Cause): string {
+  if (reason === "Crashed" && lostItsReader({ output })) return "The reader of the game's output was killed";
   // Below a script, the game itself may have saved and exited with 0.
   if (reason === "Crashed" && signal === "SIGTERM") return "The run was stopped from outside";
   if (reason === "Completed" && inMatch) return "The match finished";

@@ -1,10 +1,10 @@
 /** What to try after a game server has failed. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { EXIT_CODE_LOST, type StopFailure } from "#api/core/container-exit.ts";
-import { READER_KILLED, STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
+import { STOP_TARGET_ADVICE } from "#api/core/supervision.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import { loadAdviceFor, parameterAdvice } from "../allocations/decide-match-cause.ts";
-import { type Cause, mayHideCrash, skippedRecovery } from "../ends/describe-end.ts";
+import { type Cause, lostItsReader, mayHideCrash, skippedRecovery } from "../ends/describe-end.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
@@ -89,7 +89,7 @@ const BESIDES_PARAMETERS: Partial<Record<EndReason, string>> = {
 
 export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   const { reason, inMatch, signal, stopFailure, parameters, exitCode, stateSeconds } = failure;
-  if (failure.output?.trimEnd().endsWith(READER_KILLED)) return KILLED_READER;
+  if (lostItsReader(failure)) return KILLED_READER;
   if (mayHideCrash(failure)) return HIDDEN_CRASH;
   if (skippedRecovery(failure)) return SKIPPED_RECOVERY;
   if (failure.stopExitCode === EXIT_CODE_LOST) return HIDDEN_CODE;
