@@ -18,7 +18,12 @@ export async function fillHistory(client: Pick<Client, "create">, ends: number):
       apiVersion: "stadion.dev/v1",
       kind: MATCHHISTORIES.kind,
       metadata: { namespace: "default", name: `${first + page}` },
-      spec: { follows: `${first + page - 1}`, since: time, until: time, ends: Array.from({ length: FULL_PAGE }, storedEnd) },
+      spec: {
+        follows: `${first + page - 1}`,
+        since: time,
+        until: time,
+        ends: Array.from({ length: FULL_PAGE }, storedEnd),
+      },
     });
   }
 }

@@ -45,7 +45,9 @@ export const benchmark: Benchmark = (report, { runs = 3 }) =>
     const costs: number[] = [];
     for (let run = 0; run < runs; run++) {
       const idleMs = await cpuMsOf(() => sleep(SECONDS * 1000));
-      const busyMs = await cpuMsOf(() => atRate(ENDS_PER_SECOND, SECONDS, async () => keeper.add("default", storedEnd())));
+      const busyMs = await cpuMsOf(() =>
+        atRate(ENDS_PER_SECOND, SECONDS, async () => keeper.add("default", storedEnd())),
+      );
       report(`${idleMs} ms idle, ${busyMs} ms with ${ENDS_PER_SECOND * SECONDS} ends`);
       costs.push((busyMs - idleMs) / (ENDS_PER_SECOND * SECONDS));
       await sleep(3000);

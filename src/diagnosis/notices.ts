@@ -153,7 +153,12 @@ function conditionOf(problem: Problem, all: readonly Problem[], servers: readonl
     return { kind, ...subject, text, resolvedText: `The release of ${name} is no longer ${state}.` };
   }
   if (kind === "LowMemory")
-    return { kind, text: "The host is low on memory.", resolvedText: "The host has enough memory again.", command: "top" };
+    return {
+      kind,
+      text: "The host is low on memory.",
+      resolvedText: "The host has enough memory again.",
+      command: "top",
+    };
   const isOwn = (other: Problem): boolean => fleetKeyOf(other) === fleetKeyOf(problem);
   if (kind !== "ServersDoNotStart" || all.some((each) => isOwn(each) && each.reason.startsWith("Rollout")))
     return undefined;

@@ -32,7 +32,8 @@ test("ends outlive a restart of the controller and the extensions", async () => 
   await open("arena");
   await playThreeEnds(start, "arena");
   for (const name of ["agones-controller", "agones-extensions"])
-    for (const verb of ["restart", "status"]) await cluster.kubectl("rollout", verb, "-n", "agones-system", `deploy/${name}`);
+    for (const verb of ["restart", "status"])
+      await cluster.kubectl("rollout", verb, "-n", "agones-system", `deploy/${name}`);
   await expectThreeEnds(start, "arena");
 });
 

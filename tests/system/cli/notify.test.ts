@@ -25,26 +25,25 @@ test("tells of a failed match, without its output", async () => {
   await tellsOfFailedMatch(start, "arena");
 }, 150_000);
 
-test(
-  "tells of a stopped release without its output, of refused players, and of an outage",
-  { tags: "full", timeout: 400_000 },
-  async () => {
-    const { told, words } = await startNotify(start);
-    await release("duel", "good", process.execPath, TALKING_GAME);
-    await cluster.servers("duel", 1);
-    await release("duel", "broken", "sh", "-c", `echo "${GAME_SECRET}"; exit 1`);
-    await told(/^The release of fleet duel is (blocked|aborted)/);
-    expect(await cluster.stadion("status")).toContain(GAME_SECRET);
+test("tells of a stopped release without its output, of refused players, and of an outage", {
+  tags: "full",
+  timeout: 400_000,
+}, async () => {
+  const { told, words } = await startNotify(start);
+  await release("duel", "good", process.execPath, TALKING_GAME);
+  await cluster.servers("duel", 1);
+  await release("duel", "broken", "sh", "-c", `echo "${GAME_SECRET}"; exit 1`);
+  await told(/^The release of fleet duel is (blocked|aborted)/);
+  expect(await cluster.stadion("status")).toContain(GAME_SECRET);
 
-    await cluster.stadion("scale fleet duel --replicas 0");
-    await cluster.servers("duel", 0);
-    for (let call = 0; call < 5; call++) await start(["allocate", "duel"]).ended;
-    await told(/^Players are being refused by fleet duel: \d+ of \d+ calls/);
+  await cluster.stadion("scale fleet duel --replicas 0");
+  await cluster.servers("duel", 0);
+  for (let call = 0; call < 5; call++) await start(["allocate", "duel"]).ended;
+  await told(/^Players are being refused by fleet duel: \d+ of \d+ calls/);
 
-    await cluster.stadion("stop --keep-servers");
-    await told(/^The cluster cannot be reached/);
-    await cluster.start("--no-quick-start");
-    await told(/^The cluster can be reached again/);
-    expect(await start([...words, "--test"]).ended).toMatchObject({ code: 0 });
-  },
-);
+  await cluster.stadion("stop --keep-servers");
+  await told(/^The cluster cannot be reached/);
+  await cluster.start("--no-quick-start");
+  await told(/^The cluster can be reached again/);
+  expect(await start([...words, "--test"]).ended).toMatchObject({ code: 0 });
+});
