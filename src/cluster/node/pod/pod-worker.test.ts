@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "vitest";
-import type { PodSpec } from "#api/core/pod.ts";
+import type { Pod, PodSpec } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
+import { lastUsageOf } from "#api/core/usage.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import type { ContainerRuntime, StartResult } from "../container-runtime.ts";
 import { container, WorkerHarness } from "../testing/worker-harness.ts";
@@ -358,3 +359,20 @@ test("status writes resume after a conflict and after an outage", async () => {
   expect(stateOf("game")?.restartCount).toBe(1);
   expect(node.pod()?.metadata.labels).toEqual({ by: "another" });
 });
+
+test.for([
+  [true, "Error"],
+  [false, "OOMKilled"],
+] as const)(
+  "a kill for memory whose cause is stored (%s) ends as %s, with what the run used",
+  async ([isStored, reason]) => {
+    const usage = { run: 1, cpuMs: 1500, peakBytes: 2 ** 28 };
+    await onNode({}, { usageOf: () => usage });
+    await node.create(gameServer);
+    node.workers.find("ns", "a")?.killForMemory("game", isStored);
+    await node.settle(100);
+    expect(node.running).toEqual([]);
+    expect(stateOf("game")?.state?.terminated).toMatchObject({ exitCode: 137, reason });
+    expect(lastUsageOf(node.pod() as Pod, "game")).toEqual(usage);
+  },
+);
