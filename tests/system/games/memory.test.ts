@@ -64,7 +64,9 @@ linux("a game above its limit saves, and ends as OutOfMemory although it calls S
   next.finishSave();
   await eventually(async () => expect(await next.match()).toMatchObject({ outcome: "Completed", stopResult: "Clean" }));
   expect(next.signals()).toBe("signal\n");
-  const records = (await json("get gameserverrecords")).items;
+  // The second stop is slow, so its server may have a record of SlowRestart.
+  const { items } = (await json("get gameserverrecords")) as { items: { spec: { reason: string } }[] };
+  const records = items.filter(({ spec }) => spec.reason !== "SlowRestart");
   expect(records).toMatchObject([{ spec: { gameServerName: game.server, reason: "OutOfMemory", exitCode: 0 } }]);
 
   const isGrown = expect.toSatisfy((bytes: number) => bytes > 150 * 2 ** 20 && bytes < 200 * 2 ** 20);
