@@ -74,10 +74,12 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await expectAccessible();
   });
 
-  test("scales a fleet with the keyboard", async () => {
+  test("scales a fleet with the keyboard, while its size changes", async () => {
     await link(page, "arena").press("Enter");
     await button(page, "Scale").press("Enter");
     await page.getByLabel("Replicas").waitFor();
+    await cluster.stadion("scale fleet arena --replicas 0");
+    await shows(page.getByRole("dialog"), "from 1 to 0");
     await page.keyboard.type("2");
     await page.keyboard.press("Enter");
     await shows(region(page, "Servers by node"), "2 Ready");

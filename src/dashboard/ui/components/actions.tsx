@@ -72,6 +72,31 @@ function Dialog({ title, confirm, danger, run, onClose, children }: ActionProps 
   );
 }
 
+/** The field keeps the size that it opened with. A new default would drop the selection, and a typed 5 would become 53. */
+function Replicas({ desired }: { desired: number }): VNode {
+  const [opened] = useState(desired);
+  return (
+    <>
+      <label class="field">
+        Replicas
+        <input
+          name="replicas"
+          type="number"
+          min={0}
+          required
+          defaultValue={String(opened)}
+          onFocus={(event) => event.currentTarget.select()}
+        />
+      </label>
+      {desired !== opened && (
+        <Notice tone="warning">
+          The fleet's size has changed from {opened} to {desired} since you opened this dialog.
+        </Notice>
+      )}
+    </>
+  );
+}
+
 export const ScaleFleet = ({
   view: {
     fleet: { namespace, name, desired },
@@ -86,17 +111,7 @@ export const ScaleFleet = ({
     confirm="Scale fleet"
     run={(form) => post("scale", { namespace, name, replicas: Number(form.get("replicas")) })}
   >
-    <label class="field">
-      Replicas
-      <input
-        name="replicas"
-        type="number"
-        min={0}
-        required
-        defaultValue={String(desired)}
-        onFocus={(event) => event.currentTarget.select()}
-      />
-    </label>
+    <Replicas desired={desired} />
     <p class="muted">Scaling down never removes Allocated or Reserved servers.</p>
     {autoscaler && (
       <Notice tone="warning">Autoscaler {autoscaler.name} manages this fleet and will override the number.</Notice>
