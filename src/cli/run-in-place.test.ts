@@ -1,5 +1,5 @@
 /** How `run` releases a build that runs in its folder. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
@@ -41,7 +41,7 @@ test("each change to the folder is released once, and its file is named", async 
   const changes = [
     ["lib/rules.sh", () => write("lib/rules.sh", "new")],
     ["maps/desert", () => write("maps/desert")],
-    ["the list of files in maps", () => rmSync("maps/harbor")],
+    ["the list of files", () => rmSync("maps/harbor")],
   ] as const;
   for (const [path, change] of changes) {
     const before = await template();
@@ -57,7 +57,9 @@ test("each change to the folder is released once, and its file is named", async 
 test("a hidden file, or the same script written again, restarts nothing", async () => {
   const { write, release } = await setUp();
   await release();
-  for (const path of [".git/index", "game.sh"]) write(path);
+  for (const path of [".git/index", "game.sh", "lib/.rules.sh.swp", ".cache/a", "game.new"]) write(path);
+  rmSync("lib/.rules.sh.swp");
+  renameSync("game.new", "game.sh");
   expect((await release()).err).toMatch(/^Fleet arena unchanged/);
 });
 

@@ -7,7 +7,7 @@ import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Client } from "#kube/client.ts";
 import { isLoopbackName } from "#net/http/allowed-hosts.ts";
 import { shortCause } from "#operations/apply.ts";
-import { changedPath, statOf } from "#operations/builds.ts";
+import { scanFolder } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { listRevisions, restartRollout } from "#operations/rollout.ts";
 import { digestOf, RESTART_ALONE_ANNOTATION } from "#rules/fleet/restarts.ts";
@@ -17,12 +17,18 @@ import type { Session } from "./session.ts";
 
 type Template = Fleet["spec"]["template"];
 
-/** On a Fleet: `DIGEST@TIME`, for the template that `run` last released. The time of a revision has only whole seconds. */
+/** On a Fleet: `DIGEST@TIME@LISTING`, for the template that `run` last released. The time of a revision has only whole seconds. */
 export const RUN_TIME_ANNOTATION = "stadion.dev/run-time";
 
-export const runTimeAnnotation = (template: Template, now: number): Record<string, string> => ({
-  [RUN_TIME_ANNOTATION]: `${digestOf(template)}@${new Date(now).toISOString()}`,
+const annotationOf = (template: Template, now: number, listing: string): Record<string, string> => ({
+  [RUN_TIME_ANNOTATION]: `${digestOf(template)}@${new Date(now).toISOString()}@${listing}`,
 });
+
+/** Records the current folder for a release. */
+export async function runTimeAnnotation({ dataDir }: Session, template: Template): Promise<Record<string, string>> {
+  const now = Date.now();
+  return annotationOf(template, now, (await scanFolder(process.cwd(), [dataDir])).listing);
+}
 
 /** For a new fleet. Throws `StadionError` if the cluster serves other machines, and the user has not said how the build runs. */
 export async function requireChoice(client: Client, { copy, inPlace }: GameOptions): Promise<void> {
@@ -40,12 +46,12 @@ export async function requireChoice(client: Client, { copy, inPlace }: GameOptio
   throw new StadionError("Usage", lines.join("\n"));
 }
 
-/** When the fleet's template was released, in milliseconds since the epoch. Undefined if that is not recorded yet. */
-async function releaseTime(client: Client, fleet: Fleet): Promise<number | undefined> {
-  const [digest, time = ""] = fleet.metadata.annotations?.[RUN_TIME_ANNOTATION]?.split("@") ?? [];
-  if (digest === digestOf(fleet.spec.template) && Date.parse(time)) return Date.parse(time);
+/** When the fleet's template was released, in milliseconds since the epoch, and with which files. Either may not be recorded. */
+async function lastRelease(client: Client, fleet: Fleet): Promise<{ since?: number; listing?: string }> {
+  const [digest, time = "", listing] = fleet.metadata.annotations?.[RUN_TIME_ANNOTATION]?.split("@") ?? [];
+  if (digest === digestOf(fleet.spec.template) && Date.parse(time)) return { since: Date.parse(time), listing };
   const revision = revisionWith(await listRevisions(client, fleet), fleet.spec.template);
-  return revision && Date.parse(revision.time) + 1000;
+  return { since: revision && Date.parse(revision.time) + 1000 };
 }
 
 export interface FolderRelease {
@@ -67,12 +73,12 @@ export async function releaseFolder(
 ): Promise<FolderRelease> {
   const { name, namespace = "" } = fleet.metadata;
   const rollout = (verb: string): string => `${commandPrefix} rollout ${verb} ${name}${namespaceFlag(namespace)}`;
-  const [now, since] = [Date.now(), await releaseTime(client, fleet)];
-  const path = since === undefined ? undefined : await changedPath(process.cwd(), since, [dataDir, ...compared]);
-  if (!path) return { notes: [`If hidden files, or files outside this folder, changed, run: ${rollout("restart")}`] };
+  const [now, last] = [Date.now(), await lastRelease(client, fleet)];
+  const { newer, listing } = await scanFolder(process.cwd(), [dataDir], { since: last.since, compared });
+  if (!newer && (last.listing ?? listing) === listing)
+    return { notes: [`If hidden files, or files outside this folder, changed, run: ${rollout("restart")}`] };
 
-  const shown = printable(relative(process.cwd(), path) || path);
-  const file = statOf(path)?.isDirectory() ? `the list of files in ${shown}` : shown;
+  const file = newer ? printable(relative(process.cwd(), newer)) : "the list of files";
   const { phase } = fleet.status?.rollout ?? {};
   const held = `${file} has changed, but is not released`;
   if (fleet.spec.paused)
@@ -84,7 +90,7 @@ export async function releaseFolder(
     return { notes: [`${held}, because the rollout has stopped. To release it anyway, run: ${rollout("restart")}`] };
 
   const restarted = await restartRollout(client, fleet, now, (template) => ({
-    ...runTimeAnnotation(template, now),
+    ...annotationOf(template, now, listing),
     [RESTART_ALONE_ANNOTATION]: digestOf(template),
     [CHANGE_CAUSE_ANNOTATION]: shortCause(`${command} (change to ${file})`),
   }));

@@ -52,17 +52,27 @@ export async function readBuild(files: readonly string[]): Promise<Build> {
 export const changedFiles = (before: Build | undefined, after: Build): string[] =>
   Object.entries(before ?? {}).flatMap(([path, print]) => ((after[path] ?? print) === print ? [] : path));
 
-/** The entries below `root`, nearest first, without hidden ones and the paths in `skipped`. It follows no links. */
-async function* entriesBelow(root: string, skipped: readonly (string | undefined)[]): AsyncGenerator<[string, Dirent]> {
+const PARALLEL_READS = 32;
+
+/** The entries of each folder below `root`, nearest first, without hidden ones and the paths in `skipped`. It follows no links. */
+async function* foldersBelow(
+  root: string,
+  skipped: readonly (string | undefined)[],
+): AsyncGenerator<(readonly [string, Dirent])[]> {
   const skips = new Set(skipped.map((path) => path && resolve(path)));
+  const read = async (folder: string) =>
+    (await readdir(folder, { withFileTypes: true }).catch(() => []))
+      .map((entry) => [join(folder, entry.name), entry] as const)
+      .filter(([path, { name }]) => !name.startsWith(".") && !skips.has(path));
   const folders = [root];
-  for (const folder of folders)
-    for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
-      const path = join(folder, entry.name);
-      if (entry.name.startsWith(".") || skips.has(path)) continue;
-      if (entry.isDirectory()) folders.push(path);
-      yield [path, entry];
+  for (let next = 0; next < folders.length;) {
+    const batch = folders.slice(next, next + PARALLEL_READS);
+    next += batch.length;
+    for (const entries of await Promise.all(batch.map(read))) {
+      for (const [path, entry] of entries) if (entry.isDirectory()) folders.push(path);
+      yield entries;
     }
+  }
 }
 
 const isNewer = (path: string, time: number): boolean => (statOf(path)?.ctimeMs ?? 0) > time;
@@ -74,21 +84,35 @@ export async function newerFile(
   skipped: readonly (string | undefined)[],
 ): Promise<string | undefined> {
   let left = MAX_SEARCHED_FILES;
-  for await (const [path, entry] of entriesBelow(root, skipped)) {
-    if (entry.isFile() && isNewer(path, time)) return path;
-    if (--left === 0) break;
-  }
+  for await (const entries of foldersBelow(root, skipped))
+    for (const [path, entry] of entries) {
+      if (entry.isFile() && isNewer(path, time)) return path;
+      if (--left === 0) return undefined;
+    }
   return undefined;
 }
 
-/** Like `newerFile`, but it searches the whole folder. Without a newer file, it finds a folder whose entries have changed. */
-export async function changedPath(root: string, time: number, skipped: readonly string[]): Promise<string | undefined> {
-  let folder = isNewer(root, time) ? root : undefined;
-  for await (const [path, entry] of entriesBelow(root, skipped)) {
-    if (entry.isFile() && isNewer(path, time)) return path;
-    if (entry.isDirectory() && isNewer(path, time)) folder ??= path;
-  }
-  return folder;
+export interface FolderState {
+  /** A digest of the paths in it. A folder's own times also change with its hidden files. */
+  readonly listing: string;
+  /** One of the nearest files that was written after the given time. */
+  readonly newer: string | undefined;
+}
+
+/** Like `newerFile`, but it searches the whole folder. The files in `compared` are never newer. */
+export async function scanFolder(
+  root: string,
+  skipped: readonly string[],
+  { since, compared = [] }: { readonly since?: number; readonly compared?: readonly string[] } = {},
+): Promise<FolderState> {
+  const hash = createHash("sha256");
+  let newer: string | undefined;
+  for await (const entries of foldersBelow(root, skipped))
+    for (const [path, entry] of entries) {
+      hash.update(`${path}\0`);
+      if (!newer && since && entry.isFile() && isNewer(path, since) && !compared.includes(path)) newer = path;
+    }
+  return { listing: hash.digest("hex").slice(0, 16), newer };
 }
 
 /** `undefined` for any text that is not the path of something, such as one that is too long. */

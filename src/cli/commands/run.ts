@@ -179,7 +179,8 @@ async function run(
     const settings = await checkSettings(client, wanted, preview, options);
     const isRelease = !before || preview.replacesServers;
     const { template } = (preview.object as unknown as Fleet).spec;
-    const annotations = isRelease && !build ? { ...settings, ...runTimeAnnotation(template, Date.now()) } : settings;
+    const annotations =
+      isRelease && !build ? { ...settings, ...(await runTimeAnnotation(session, template)) } : settings;
     const release = {
       dataDir: session.dataDir,
       command: gameCommand,
