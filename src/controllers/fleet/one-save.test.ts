@@ -5,6 +5,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { findRevision, listRevisions, restartRollout, undoRollout } from "#operations/rollout.ts";
 import { digestOf, RESTART_ALONE_ANNOTATION, restarted, restartPatch } from "#rules/fleet/restarts.ts";
 import { WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
@@ -73,6 +74,19 @@ async function waiting(version: string, options: Parameters<typeof opened>[0] = 
   expect(await arena.stateAfter(arena.release(version))).toEqual(["Complete"]);
   return { ...arena, endMatch: (of = "good") => arena.setState(of, "Shutdown") };
 }
+
+test("an undo of a restart that waits ends the wait, and keeps the build", async () => {
+  const { world, traffic, games, stateAfter, endMatch } = await waiting("good2");
+  const { client } = world.api;
+  await stateAfter(endMatch(), 34);
+  await traffic.request();
+  await stateAfter(restartRollout(client, await traffic.fleet(), world.clock.now()));
+  const fleet = await traffic.fleet();
+  expect(fleet.status?.rollout?.reason).toBe("ServerInUse");
+  await stateAfter(undoRollout(client, fleet, findRevision(fleet, await listRevisions(client, fleet), 0, false)));
+  expect((await traffic.rollout()).reason).not.toBe("ServerInUse");
+  expect([(await traffic.rollout()).restoredRevision, games]).toEqual([2, ["good", "good2"]]);
+});
 
 describe("a release starts no second game", () => {
   test.each([false, true])("during a match, release after release (RollingUpdateSurge %s)", async (surge) => {

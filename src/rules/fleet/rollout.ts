@@ -154,10 +154,15 @@ export const revisionWith = (revisions: readonly Revision[], template: FleetSpec
 export const hasOnlyFailed = ({ matches }: { readonly matches?: RevisionMatches | undefined }): boolean =>
   matches?.completed === 0 && matches.failed > 0;
 
+/** A release that waits for its server is `Complete`, but has not started. */
+const isFinished = ({ status }: Fleet): boolean =>
+  status?.rollout?.phase === "Complete" && status.rollout.reason !== SERVER_IN_USE;
+
 /** False for an undo. */
-function isUnfinishedRelease({ spec, status }: Fleet): boolean {
-  const { phase, restoredRevision, templateHash: seen, earlierRevisions } = status?.rollout ?? {};
-  if (seen === templateHash(spec.template)) return phase !== "Complete" && restoredRevision === undefined;
+function isUnfinishedRelease(fleet: Fleet): boolean {
+  const { spec, status } = fleet;
+  const { restoredRevision, templateHash: seen, earlierRevisions } = status?.rollout ?? {};
+  if (seen === templateHash(spec.template)) return !isFinished(fleet) && restoredRevision === undefined;
   const digest = digestOf(spec.template);
   return !earlierRevisions?.some(({ templateDigest }) => templateDigest === digest);
 }
@@ -195,13 +200,13 @@ export function previousRevision(
  * @param forMatches the set's servers do start, so a revision that has lost all of its matches is no better.
  */
 export function canUndo(fleet: Fleet, set: string | undefined, forMatches = false): boolean {
-  const { gameServerSet, revision = 0, earlierRevisions, restoredRevision, phase } = fleet.status?.rollout ?? {};
+  const { gameServerSet, revision = 0, earlierRevisions, restoredRevision } = fleet.status?.rollout ?? {};
   if (set === undefined || set !== gameServerSet) return false;
   // Stadion 0.2 stored no outcomes.
   if (!earlierRevisions) return revision > 1;
   // After an undo, the current template is among the earlier revisions too.
   const others = earlierRevisions.filter((each) => each.revision !== restoredRevision && each.gameServerSet !== set);
-  const skipped = phase === "Complete" ? buildDigestOf(fleet.spec.template) : "";
+  const skipped = isFinished(fleet) ? buildDigestOf(fleet.spec.template) : "";
   return others.some(
     (each) => each.outcome === "Stable" && recordedBuildOf(each) !== skipped && !(forMatches && hasOnlyFailed(each)),
   );
