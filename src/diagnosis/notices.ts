@@ -117,13 +117,14 @@ const DISK_FULL: Condition = {
   command: "status",
 };
 
-export function conditionsIn({ allocations, problems }: Diagnosis, servers: readonly ServerEnd[]): Condition[] {
-  const { causes, fleets } = allocations;
+export function conditionsIn(diagnosis: Diagnosis, servers: readonly ServerEnd[]): Condition[] {
+  const { causes, fleets, state } = diagnosis.allocations;
   const refusing = fleets.flatMap(({ namespace, name, exists, served, refused }): Condition | [] => {
     const cause = causes.find(
       (each) => each.ongoing && each.requests > 0 && each.fleets.includes(`${namespace}/${name}`),
     );
-    if (!cause || refused === 0) return [];
+    // A cause also lasts while calls only wait.
+    if (!cause || refused === 0 || (state !== "Refusing" && state !== "Failing")) return [];
     // Callers choose the names of fleets that do not exist.
     const subject = { namespace, fleet: exists ? name : undefined };
     const share = `${refused} of ${counted(served + refused, "call")} in the last ${RECENT_MS / 60_000} minutes`;
@@ -140,11 +141,11 @@ export function conditionsIn({ allocations, problems }: Diagnosis, servers: read
   return [
     ...(causes.some(({ reason, ongoing }) => reason === "StoreFailing" && ongoing) ? [DISK_FULL] : []),
     ...refusing,
-    ...problems.flatMap((problem) => conditionOf(problem, problems, servers) ?? []),
+    ...diagnosis.problems.flatMap((problem) => conditionOf(problem, diagnosis, servers) ?? []),
   ];
 }
 
-function conditionOf(problem: Problem, all: readonly Problem[], servers: readonly ServerEnd[]): Condition | undefined {
+function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly ServerEnd[]): Condition | undefined {
   const { reason: kind, namespace, fleet, severity } = problem;
   const [subject, name] = [{ namespace, fleet, command: why(fleet, namespace) }, fleetName(problem)];
   if (kind === "RolloutBlocked" || kind === "RolloutAborted") {
@@ -159,14 +160,23 @@ function conditionOf(problem: Problem, all: readonly Problem[], servers: readonl
       resolvedText: "The host has enough memory again.",
       command: "top",
     };
+  const { problems, allocations, snapshot } = diagnosis;
+  const isDrained = allocations.causes.some(
+    ({ reason, fleets }) => reason === "Drain" && fleets.includes(fleetKeyOf(problem)),
+  );
   const isOwn = (other: Problem): boolean => fleetKeyOf(other) === fleetKeyOf(problem);
-  if (kind !== "ServersDoNotStart" || all.some((each) => isOwn(each) && each.reason.startsWith("Rollout")))
+  if (
+    kind !== "ServersDoNotStart" ||
+    isDrained ||
+    problems.some((each) => isOwn(each) && each.reason.startsWith("Rollout"))
+  )
     return undefined;
   const { length: count } = servers.filter(
     (each) =>
       each.namespace === namespace &&
       each.ending.fleetName === fleet &&
       !each.ending.inMatch &&
+      snapshot.now - Date.parse(each.ending.endedAt) < RECENT_MS &&
       hasServerFailed(each.ending),
   );
   const text = `The servers of ${name} do not start.${count > 0 ? ` At least ${count} of them failed.` : ""}`;

@@ -38,7 +38,10 @@ test("without permission to ask the match service, a record gives the outcome", 
     endCause: "Crashed",
     endedAtExact: false,
   });
-  expect(warnings).toEqual([expect.stringContaining("the match service was not checked")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("the match service was not checked"),
+    expect.stringContaining("MatchHistories"),
+  ]);
 });
 
 test("the checks that a user may not run are listed", async () => {

@@ -32,7 +32,7 @@ const BY_REASON: Partial<Record<EndReason, string>> = {
     "Check that the game stops promptly, and can start again in the same Pod. A lock file or a port without SO_REUSEADDR can prevent that.",
   NodeLost: "Check the node's events and your provider's log for a reboot, an outage or a reclaimed instance.",
   ClusterStopped: "To let matches finish, drain the host before you stop the cluster, or stop it with --keep-servers.",
-  Drained: "Set eviction.safe to Never, so that drains wait for matches.",
+  Drained: "To let matches finish, give the drain a later deadline. On Kubernetes, also set eviction.safe to Never.",
   Preempted: "Give the game's Pods a higher priorityClassName.",
   PodDeleted: "Something other than Stadion deleted the Pod. The cluster's audit log names it.",
 };
