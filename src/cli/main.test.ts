@@ -39,6 +39,7 @@ const COMMANDS = [
     "simulate",
     "pause-health",
     "top",
+    "notify",
     "images add",
     "images list",
     "images remove",

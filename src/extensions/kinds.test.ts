@@ -31,6 +31,7 @@ const wire = (value: unknown): JsonObject => parseJson(stringifyJson(value)) as 
 
 const withoutServers = {
   keys: {},
+  privateSkips: { subscribe: () => {} },
   allocate: async () => refused(noServer("UnAllocated")),
 } as unknown as AllocationEngine;
 const withoutPolicies = { list: async () => ({ items: [] }) } as unknown as Client;

@@ -24,7 +24,8 @@ async function open(request: Partial<RemoteRequest>) {
     remote[Symbol.dispose]();
     server.close();
   });
-  return { remote, peer: (await connected)[0] as WebSocket };
+  const [peer, { socket }] = (await connected) as [WebSocket, IncomingMessage];
+  return { remote, peer, socket };
 }
 
 test("a command without input fails if Kubernetes loses the node", async () => {
@@ -52,14 +53,17 @@ test("pings an idle connection, but not one whose output is waiting", async () =
     hasOutput.resolve();
     return reads.promise;
   };
-  const { remote, peer } = await open({ output });
+  const { remote, peer, socket } = await open({ output });
   vi.advanceTimersByTime(15_000);
   await once(peer, "ping");
   const pinged = vi.fn();
   peer.on("ping", pinged);
   const code = remote.exitCode();
+  // They arrive together.
+  socket.cork();
   for (let count = 0; count < 100; count++) peer.send(Buffer.from("\x01x"));
   peer.send(SUCCESS);
+  socket.uncork();
   await hasOutput.promise;
   vi.advanceTimersByTime(60_000);
   // This arrives after any ping.

@@ -8,16 +8,18 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
-import { openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
+import { listenTls, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { createClient } from "#kube/api-client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { fleetManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 import { kubeconfigText } from "#tests/kubernetes/rig/kubeconfig.ts";
 
 async function openCluster() {
-  const { url, folder, socketPath } = await openHttpListener();
+  const listener = await openHttpListener();
+  const { folder, socketPath } = listener;
+  const cluster = await listenTls(listener);
   const kubeconfig = join(folder, "kubeconfig");
-  writeFileSync(kubeconfig, kubeconfigText(url, TOKEN, ""));
+  writeFileSync(kubeconfig, kubeconfigText(cluster.server, TOKEN, atob(cluster["certificate-authority-data"])));
   const transport = httpTransport({ socketPath });
   onTestFinished(() => transport.close());
   const client = createClient(transport);

@@ -30,6 +30,6 @@ test.each<[string, CrdOptions]>([
     expect(status).toBe(201);
     expect(headers).not.toHaveProperty("warning");
   }
-  expect(stored(bundled)).toHaveLength(10);
+  expect(stored(bundled)).toHaveLength(11);
   expect(stored(bundled)).toStrictEqual(stored(validated));
 });

@@ -98,13 +98,16 @@ describe.skipIf(process.platform !== "linux")("the output of a run on Linux", ()
   });
 
   test("loses nothing in rotations", async () => {
-    const game = await start("i=0; until [ -e enough ]; do i=$((i + 1)); echo $i; done");
+    // The game stays less than 64 KiB ahead of the rotations, because they drop any more, with a note.
+    const pause = "until [ $((i % 4000)) != 0 ] || [ -e $((i / 4000 - 1)) ] || [ -e enough ]; do :; done";
+    const game = await start(`i=0; until [ -e enough ]; do i=$((i + 1)); echo $i; ${pause}; done`);
     const file = logFileOf(game.runFile);
     let text = "";
     for (let rotations = 0; rotations < 10;) {
       if ((await rotateLog(file, 0)) === 0) continue;
       text += readFileSync(`${file}.1`, "utf8");
       rotations++;
+      for (let block = 0; block <= (text.split("\n").length - 1) / 4000; block++) allow(`${block}`);
     }
     allow("enough");
     await game.ended;
