@@ -11,6 +11,7 @@ const OPTIONS = [
   "allocator-mtls",
   "allocator-tokens",
   "metrics-port",
+  "match-history-limit",
   "node-address",
   "node-cpu",
   "node-memory",
