@@ -396,6 +396,8 @@ export const TABLE: readonly Row[] = [
     name: "an upload after the match",
     script: `(while sleep 300; do :; done) >/dev/null 2>&1 &
       "$NODE" -e 'child_process.spawnSync("./game"); setTimeout(() => {}, 7000)'\nsleep 7\n./note uploaded`,
+    // On a cluster, the next run is stopped too. This launcher passes no signal on, which costs half of the grace period.
+    graceSeconds: 60,
     action: "finish",
     events: ["uploaded"],
   },
