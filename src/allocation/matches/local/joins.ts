@@ -90,14 +90,18 @@ export class LocalJoins {
     throw refusal("Gone", "SERVER_ENDED", `${describeMatch(name)} has ended: ${endReason || "Replaced"}`);
   }
 
-  /** Whether this cluster runs a replacement of the named server. The write that marks a server as replaced can fail. */
+  /**
+   * Whether this cluster runs a replacement of the named server. The write that marks a server as replaced can fail.
+   * A server that was itself replaced can have a higher generation than its replacement, after loads that timed out.
+   */
   #hasSuccessor({ names }: RunningMatch, name: MatchRequest): boolean {
     const { matchId } = name;
     if (!matchId || !isExact(name)) return false;
     const { generation } = markIn(names, matchId);
     return this.#index
       .running({ ...name, fleet: names.fleet, gameServerName: "", matchUid: "" })
-      .some((other) => isReplacedBy(generation, markIn(other.names, matchId).generation));
+      .map((other) => markIn(other.names, matchId))
+      .some((mark) => !mark.replaced && isReplacedBy(generation, mark.generation));
   }
 
   /** Waits until the load has ended in any way, or for `LOAD_WAIT_MS`. Resolves with false if no time is left for a write. */
