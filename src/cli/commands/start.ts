@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from "commander";
+import type { Command } from "commander";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CLIENT_PERMISSIONS_HELP, parseClientPermissions } from "#api/allocation/permissions.ts";
@@ -12,7 +12,7 @@ import { listenForStop, type StopListener } from "#local/stop-requests.ts";
 import { ALLOCATOR_HOSTS_HELP, ALLOWED_HOSTS_HELP, parseAllowedHosts } from "#net/http/allowed-hosts.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { amount, hostAddress, port, portRange, readableBy, wholeNumber } from "../arguments.ts";
+import { amount, hostAddress, port, portRange, readableBy, wholeNumber, within } from "../arguments.ts";
 import type { Session } from "../session.ts";
 import { countMatches, stoppingLine } from "../start/count-matches.ts";
 import { describeEvent } from "../start/describe-event.ts";
@@ -98,7 +98,7 @@ export function addStart(program: Command, session: Session, installation: Insta
     .option(
       "--match-history-limit <count>",
       `how many ended matches to keep; ${DEFAULT_HISTORY_LIMIT} by default; 0 turns the history off, and deletes it`,
-      historyLimit,
+      within(wholeNumber, "0", `${MAX_HISTORY_LIMIT}`),
     )
     .option(
       "--feature-gates <query>",
@@ -116,11 +116,6 @@ Examples:
   npx stadion --data-dir ~/clusters/test start --api-port 0 --no-quick-start`,
     )
     .action((options: StartOptions) => start(session, options, installation));
-}
-
-function historyLimit(text: string): number {
-  if (wholeNumber(text) > MAX_HISTORY_LIMIT) throw new InvalidArgumentError(`It must be at most ${MAX_HISTORY_LIMIT}.`);
-  return Number(text);
 }
 
 async function start(session: Session, options: StartOptions, installation: Installation): Promise<void> {

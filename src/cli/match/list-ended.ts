@@ -5,6 +5,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
+import { counted } from "#api/meta/wording.ts";
 import {
   describeGap,
   type HistoryFilter,
@@ -41,7 +42,7 @@ export async function listEnded(
   output: OutputFormat,
 ): Promise<void> {
   await using connection = session.connect();
-  const pages = await readHistory(connection.client, namespace).catch((cause: unknown) => {
+  const { items: pages } = await readHistory(connection.client, namespace).catch((cause: unknown) => {
     if (!isNotFound(cause)) throw cause;
     throw new StadionError("Refused", "this cluster keeps no history of matches, which needs Stadion 0.13.0", {
       cause,
@@ -64,7 +65,7 @@ export async function listEnded(
 
 function describeTotals({ matches, atLeast, outcomes, failedStops }: HistoryTotals, since: number): string {
   const parts = Object.entries(outcomes).flatMap(([outcome, count]) => (count > 0 ? `${count} ${outcome}` : []));
-  const count = `${atLeast ? "At least " : ""}${matches} ${matches === 1 ? "match" : "matches"}`;
+  const count = `${atLeast ? "At least " : ""}${counted(matches, "match", "matches")}`;
   const stops = failedStops > 0 ? ` Failed stops: ${failedStops}.` : "";
   return `${count} ended since ${timeText(since)}${parts.length > 0 ? ": " : ""}${parts.join(", ")}.${stops}`;
 }

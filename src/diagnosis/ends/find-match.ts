@@ -4,13 +4,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { WrapperVerdict } from "#api/core/wrapper-verdict.ts";
-import { MATCHHISTORIES } from "#api/endings/history.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { order } from "#api/meta/object-order.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { isForbidden, isUnavailable, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
-import { listAll } from "#kube/list-all.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { StadionError } from "#operations/errors.ts";
 import { callMatches } from "#operations/match-calls.ts";
@@ -20,7 +18,7 @@ import { isInMatch } from "#rules/match/read.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
 import { decideMatchEnd, type MatchEnd, timeText } from "./decide-match-end.ts";
-import { describeGap, type HistoryReport, reportOf } from "./match-history.ts";
+import { describeGap, type HistoryReport, readHistory, reportOf } from "./match-history.ts";
 
 export interface MatchName {
   readonly namespace: string;
@@ -197,11 +195,7 @@ async function loggedMatches({ agent, warn }: Source): Promise<readonly LoggedMa
 
 /** What the history has about an ID. */
 async function pastMatches(source: Source, namespace: string, matchId: string): Promise<HistoryReport> {
-  const pages = await optional(
-    source,
-    "MatchHistories",
-    listAll(source.client, MATCHHISTORIES, { namespace, limit: 200 }),
-  );
+  const pages = await optional(source, "MatchHistories", readHistory(source.client, namespace));
   return reportOf(pages, { since: 0, matchId });
 }
 
