@@ -106,7 +106,7 @@ test("a processor without the gate is unavailable for the request", async () => 
   expect((await send(inDefault({}))).status?.gameServerName).toBe("a");
 });
 
-test("a cluster that drops the field refuses the request, and is passed over", async () => {
+test("a cluster that drops the field refuses the request, and is skipped", async () => {
   const { endpoint, send, clock: time } = await openFakeClusters(["old", "new"]);
   const old = chain([validate(gates)], () => Promise.reject(new Error("the request was accepted")));
   endpoint("old").allocate = async (message) => {
