@@ -37,7 +37,7 @@ const tables: Record<string, object> = {
   "src/api/core/kubernetes-schemas.generated.json": {
     definitions: withNewerPodFields(definitionsOf(VERSION), definitionsOf(NEWEST_VERSION)),
   },
-  "src/cluster/apiserver/protobuf/protobuf-tables.generated.json": protobufTables(sourcesOf(VERSION)),
+  "src/local-kube/apiserver/protobuf/protobuf-tables.generated.json": protobufTables(sourcesOf(VERSION)),
 };
 
 for (const [path, table] of Object.entries(tables)) {

@@ -5,12 +5,12 @@ import { builtIn, LEASES, NODES, PODS, SERVICE_ACCOUNTS } from "#api/core/resour
 import type { JsonObject } from "#api/meta/json.ts";
 import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
-import { NODE_LEASE_NAMESPACE } from "#cluster/gc/node-lifecycle.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import type { ClusterAccess } from "#kube/config/cluster-access.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
+import { NODE_LEASE_NAMESPACE } from "#local-kube/gc/node-lifecycle.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { objectPath } from "#tests/kubernetes/agreement/api-server.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";

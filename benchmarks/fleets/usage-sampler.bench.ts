@@ -6,10 +6,10 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createLinuxProcessHost } from "#cluster/node/process/linux-process-host.ts";
-import type { HostProcess } from "#cluster/node/process/process-host.ts";
-import { ProcessMeter } from "#cluster/node/usage/process-meter.ts";
-import { SAMPLE_MS } from "#cluster/node/usage/usage-monitor.ts";
+import { createLinuxProcessHost } from "#local-kube/node/process/linux-process-host.ts";
+import type { HostProcess } from "#local-kube/node/process/process-host.ts";
+import { ProcessMeter } from "#local-kube/node/usage/process-meter.ts";
+import { SAMPLE_MS } from "#local-kube/node/usage/usage-monitor.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { type Benchmark, BenchmarkSkipped, type Figure } from "../figure.ts";
 

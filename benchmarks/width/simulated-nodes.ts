@@ -3,8 +3,8 @@
  * Each game calls Ready at once, unless the tag of its image is `crash`.
  */
 import { NODES } from "#api/core/resources.ts";
-import { createSimulatedNode, type SimulatedNode } from "#cluster/node/testing/simulated-node.ts";
 import { connect } from "#local/connection.ts";
+import { createSimulatedNode, type SimulatedNode } from "#local-kube/node/testing/simulated-node.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";

@@ -1,7 +1,8 @@
 /** The control plane of a local cluster. */
-import { StoreError } from "#cluster/store/store.ts";
+
 import { runControlPlane } from "#local/control-plane/control-plane.ts";
 import { notifySupervisor } from "#local/supervisor/control-plane-message.ts";
+import { StoreError } from "#local-kube/store/store.ts";
 import type { Config } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { unpatchedNodeWarning } from "#runtime/unpatched-node.ts";

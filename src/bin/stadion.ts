@@ -2,9 +2,9 @@
 import { isatty } from "node:tty";
 import { runCommand } from "#cli/main.ts";
 import { createTerminal } from "#cli/terminal.ts";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
 import { findInstallation } from "#local/installation.ts";
 import { userPath } from "#local/user-path.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
 import { explainCrashes } from "#runtime/explain-error.ts";
 import { version } from "./wiring/version.ts";
 

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
-import { listenTls, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { createClient } from "#kube/api-client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
+import { listenTls, openHttpListener, TOKEN } from "#local-kube/apiserver/testing/http-listener.ts";
 import { fleetManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 
 /** An API server on a TCP port, and a kubeconfig whose current context gets its token from a plugin. */

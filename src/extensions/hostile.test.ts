@@ -10,7 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { type HttpListener, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
+import { type HttpListener, openHttpListener, TOKEN } from "#local-kube/apiserver/testing/http-listener.ts";
 import { agonesAdmission } from "./admission.ts";
 
 const MANY = 20_000;

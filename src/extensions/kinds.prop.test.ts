@@ -25,7 +25,7 @@ import { type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { applyJsonPatch } from "#api/meta/patch/json-patch.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { compileSchema } from "#cluster/apiserver/schema/compile.ts";
+import { compileSchema } from "#local-kube/apiserver/schema/compile.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { agonesAdmission } from "./admission.ts";
 import { manifests } from "./testing/manifests-cases.ts";

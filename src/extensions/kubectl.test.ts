@@ -7,7 +7,7 @@ import { parseAllDocuments } from "yaml";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { hasKubectl, openCluster } from "#cluster/apiserver/testing/kubectl.ts";
+import { hasKubectl, openCluster } from "#local-kube/apiserver/testing/kubectl.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { agonesAdmission } from "./admission.ts";
 

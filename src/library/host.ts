@@ -1,12 +1,12 @@
 import { escapeDollars } from "#api/core/variables.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { type Cluster, openCluster } from "#local/cluster.ts";
 import { AnswerLost, agentSocket, type Connection, connect } from "#local/connection.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
 import { errorInfoIn, failureOf } from "#operations/allocation-failure.ts";
 import { StadionError, type StadionErrorCode } from "#operations/errors.ts";
 import { changeImages } from "#operations/images.ts";

@@ -8,8 +8,8 @@ import { extract } from "tar";
 import { expect, onTestFinished, test } from "vitest";
 import { parseJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { openStateFolder } from "#cluster/node/state/state-folder.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
+import { openStateFolder } from "#local-kube/node/state/state-folder.ts";
 import { apiSocket } from "./connection.ts";
 import { dataFolder, open } from "./testing/embedded-api-fixture.ts";
 

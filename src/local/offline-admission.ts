@@ -5,9 +5,9 @@ import type { FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
-import { compileSchema } from "#cluster/apiserver/schema/compile.ts";
 import { DecodeError } from "#extensions/admission-decode.ts";
 import { createKinds, kindKey } from "#extensions/admission-kinds.ts";
+import { compileSchema } from "#local-kube/apiserver/schema/compile.ts";
 import { systemClock } from "#runtime/clock.ts";
 
 /** Returns the object as it would be stored. Throws `StatusError`, also for unknown fields. */

@@ -1,8 +1,8 @@
 import { realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { RUN_VARIABLE } from "#cluster/node/process/linux-keeper.ts";
-import { readKeeperRecords } from "#cluster/node/process/run-files.ts";
-import { type FailedStop, readStopReport } from "#cluster/node/shutdown.ts";
+import { RUN_VARIABLE } from "#local-kube/node/process/linux-keeper.ts";
+import { readKeeperRecords } from "#local-kube/node/process/run-files.ts";
+import { type FailedStop, readStopReport } from "#local-kube/node/shutdown.ts";
 import { isSocketListening } from "#net/http/socket-probe.ts";
 import { processesWith } from "#runtime/proc-files.ts";
 

@@ -1,9 +1,9 @@
 /** Stops the games that no node agent manages. It needs no control plane, which may be unable to start. */
 import { join } from "node:path";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
-import { stopWithin } from "#cluster/node/pod/pod-workers.ts";
-import { createProcessHost } from "#cluster/node/process/create-process-host.ts";
-import { openStateFolder } from "#cluster/node/state/state-folder.ts";
+import { stopWithin } from "#local-kube/node/pod/pod-workers.ts";
+import { createProcessHost } from "#local-kube/node/process/create-process-host.ts";
+import { openStateFolder } from "#local-kube/node/state/state-folder.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { takeLock } from "./data-folder.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { type JsonObject, parseJson } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { startTestServer } from "#cluster/apiserver/testing/test-server.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { startTestServer } from "#local-kube/apiserver/testing/test-server.ts";
 import { applyManifest, LAST_APPLIED, threeWayPatch } from "./apply.ts";
 
 describe("the three-way patch", () => {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { KubeObject } from "#api/meta/object.ts";
-import { startTestServer } from "#cluster/apiserver/testing/test-server.ts";
-import { widgetDefinition } from "#cluster/apiserver/testing/widgets.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { startTestServer } from "#local-kube/apiserver/testing/test-server.ts";
+import { widgetDefinition } from "#local-kube/apiserver/testing/widgets.ts";
 import { Resources } from "./resources.ts";
 
 async function open(unavailablePath?: string) {

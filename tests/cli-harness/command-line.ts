@@ -12,14 +12,14 @@ import type { NodeUsage } from "#api/core/usage.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { runCommand } from "#cli/main.ts";
-import { openHttpListener } from "#cluster/apiserver/testing/http-listener.ts";
-import type { TestOptions, TestServer } from "#cluster/apiserver/testing/test-server.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import type { AgentContainer, AgentEndedPod, AgentIdentity, AgentPort } from "#local/agent.ts";
 import type { Installation } from "#local/installation.ts";
+import { openHttpListener } from "#local-kube/apiserver/testing/http-listener.ts";
+import type { TestOptions, TestServer } from "#local-kube/apiserver/testing/test-server.ts";
 
 export interface CommandResult {
   readonly code: number;

@@ -6,12 +6,12 @@ import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gamese
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { NODES } from "#api/core/resources.ts";
-import type { Store } from "#cluster/store/store.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
+import type { Store } from "#local-kube/store/store.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { type TestEngine, testEngine } from "./calls.ts";

@@ -5,14 +5,14 @@ import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import type { ApiHandler } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { createApiServer } from "#cluster/apiserver/server.ts";
-import { type ObjectStore, openObjectStore } from "#cluster/store/object-store.ts";
-import type { Store } from "#cluster/store/store.ts";
-import { MemoryStore } from "#cluster/store/testing/memory-store.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { createApiServer } from "#local-kube/apiserver/server.ts";
+import { type ObjectStore, openObjectStore } from "#local-kube/store/object-store.ts";
+import type { Store } from "#local-kube/store/store.ts";
+import { MemoryStore } from "#local-kube/store/testing/memory-store.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 

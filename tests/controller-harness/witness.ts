@@ -8,9 +8,9 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { scaledValue } from "#api/meta/int-or-string.ts";
 import { controllerOf, isControlledBy, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isInvalid } from "#api/meta/status.ts";
-import type { ObjectStore } from "#cluster/store/object-store.ts";
-import type { Change } from "#cluster/store/objects.ts";
 import type { Client } from "#kube/client.ts";
+import type { ObjectStore } from "#local-kube/store/object-store.ts";
+import type { Change } from "#local-kube/store/objects.ts";
 import type { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { type Faults, MAX_DELAY_MS } from "./faults.ts";
 

@@ -1,8 +1,8 @@
 /** The Pod of a game: its sidecar, its probes and its game processes. The node agent's `supervise` plays the runner. */
 import { type Container, DEFAULT_GRACE_SECONDS, type Pod, type PodSpec } from "#api/core/pod.ts";
 import type { Launch, ReportRun } from "#api/core/supervision.ts";
-import type { LiveContainer } from "#cluster/node/container-runtime.ts";
-import { awaitLaunch, supervise } from "#cluster/node/pod/supervise.ts";
+import type { LiveContainer } from "#local-kube/node/container-runtime.ts";
+import { awaitLaunch, supervise } from "#local-kube/node/pod/supervise.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { Game } from "./game.ts";
 import { setPodStatus } from "./kubernetes.ts";

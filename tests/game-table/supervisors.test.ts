@@ -11,7 +11,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
-import { createPortableProcessHost } from "#cluster/node/process/portable-process-host.ts";
+import { createPortableProcessHost } from "#local-kube/node/process/portable-process-host.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { runnerRoute } from "#sdkserver/runs/runner-route.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";

@@ -1,7 +1,7 @@
 /** Server-side apply: the same objects, conflicts and field ownership as a real API server. */
 import { expect } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
-import { managedFieldsOf } from "#cluster/apiserver/apply/managed-fields.ts";
+import { managedFieldsOf } from "#local-kube/apiserver/apply/managed-fields.ts";
 import { agree } from "./agreement/agree.ts";
 import { AGONES, fleet, fleetAutoscaler } from "./agreement/objects.ts";
 import type { Session } from "./agreement/session.ts";

@@ -36,7 +36,7 @@ const QUICK_TESTS = [
   "src/sdkserver/writes/{allocation-race,change-journal,change-writer,match-start}.test.ts",
   "src/sdkserver/counts/{counters,lists,players}.test.ts",
   "src/sdkserver/game-server-session.test.ts",
-  "src/cluster/store/object-store*.test.ts",
+  "src/local-kube/store/object-store*.test.ts",
   "src/kube/runtime/{leader-election,write-fence}.test.ts",
   "src/local/backup/round-trip.prop.test.ts",
 ];

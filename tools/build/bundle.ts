@@ -10,8 +10,8 @@ export function programs(root: string): Record<string, string> {
   const files = [
     ...globSync("src/bin/*.ts", { cwd: root, exclude: ["**/*.test.ts"] }),
     "src/plugins/wasm-worker.ts",
-    "src/cluster/store/sqlite-worker.ts",
-    "src/cluster/node/process/portable-keeper.ts",
+    "src/local-kube/store/sqlite-worker.ts",
+    "src/local-kube/node/process/portable-keeper.ts",
     "src/library/host-process.ts",
   ];
   return {

@@ -11,7 +11,7 @@ import type { GameServerAllocation } from "#api/allocation/gameserverallocation.
 import { defaultFleetAutoscaler } from "#api/autoscaling/defaults.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
-import { compileSchema } from "#cluster/apiserver/schema/compile.ts";
+import { compileSchema } from "#local-kube/apiserver/schema/compile.ts";
 import { ROOT } from "../reference/sources.ts";
 import { fieldsOf, statedDefault } from "./fields.ts";
 import { DEFINITIONS, generatedFiles, PAGES } from "./files.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import * as constants from "#api/agones/constants.ts";
 import { FEATURE_GATES } from "#api/agones/feature-gates.ts";
-import { portEnvironment } from "#cluster/node/environment/container-environment.ts";
+import { portEnvironment } from "#local-kube/node/environment/container-environment.ts";
 import { EXIT_CODES } from "#operations/errors.ts";
 import { KEYS } from "#rules/match/keys.ts";
 import { brokenLinks } from "./links.ts";

@@ -24,14 +24,14 @@ describe("import directions", () => {
   test.each([
     ["kube/a.ts", 'import { x } from "#api/meta/json.ts";'],
     ["controllers/a.ts", 'import type { x } from "../kube/counts.ts";'],
-    ["cluster/node/a.ts", 'export { x } from "#kube/client.ts";'],
-    ["bin/a.ts", 'await import("#cluster/store/store.ts");'],
+    ["local-kube/node/a.ts", 'export { x } from "#kube/client.ts";'],
+    ["bin/a.ts", 'await import("#local-kube/store/store.ts");'],
     ["allocation/serve/a.ts", 'import "./access.ts"; import "../protocol/request.ts";'],
     ["allocation/protocol/a.ts", 'import "./request.ts"; import "../outcome.ts";'],
     ["allocation/engine.ts", 'import "./keys/with-keys.ts"; import "./call.ts";'],
     ["allocation/keys/a.ts", 'import "../write/dispatcher.ts"; import "../select/ticket.ts";'],
     ["allocation/matches/steps/a.ts", 'import "../clusters/places.ts"; import "../service.ts";'],
-    ["kube/a.test.ts", 'import { x } from "#cluster/apiserver/server.ts";'],
+    ["kube/a.test.ts", 'import { x } from "#local-kube/apiserver/server.ts";'],
     ["controllers/decide-x.ts", 'import { y } from "./decide-y.ts"; import { x } from "#api/agones/fleet/fleet.ts";'],
   ])("%s may contain %s", (path, text) => {
     expect(violations(path, text)).toEqual([]);
@@ -40,9 +40,13 @@ describe("import directions", () => {
   test.each([
     ["api/meta/a.ts", 'import { x } from "#kube/client.ts";', "api/meta may not import this module"],
     ["kube/a.ts", 'import type { x } from "#controllers/a.ts";', "kube may not import this module"],
-    ["cluster/apiserver/a.ts", 'import { x } from "#kube/client.ts";', "cluster/apiserver may not import this module"],
-    ["cluster/store/a.ts", 'import { x } from "../node/agent.ts";', "cluster/store may not import this module"],
-    ["controllers/a.ts", 'export { x } from "#cluster/node/agent.ts";', "controllers may not import this module"],
+    [
+      "local-kube/apiserver/a.ts",
+      'import { x } from "#kube/client.ts";',
+      "local-kube/apiserver may not import this module",
+    ],
+    ["local-kube/store/a.ts", 'import { x } from "../node/agent.ts";', "local-kube/store may not import this module"],
+    ["controllers/a.ts", 'export { x } from "#local-kube/node/agent.ts";', "controllers may not import this module"],
     ["sdkserver/a.ts", 'const x = await import("#controllers/a.ts");', "sdkserver may not import this module"],
     [
       "controllers/decide-x.ts",

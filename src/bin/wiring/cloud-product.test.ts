@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import type { Node } from "#api/core/node.ts";
 import { NODES } from "#api/core/resources.ts";
 import { notFound, statusError } from "#api/meta/status.ts";
-import { startTestServer } from "#cluster/apiserver/testing/test-server.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { startTestServer } from "#local-kube/apiserver/testing/test-server.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { cloudProduct } from "./cloud-product.ts";
 

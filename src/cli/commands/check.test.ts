@@ -8,9 +8,9 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
-import { listenTls, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { createClient } from "#kube/api-client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
+import { listenTls, openHttpListener, TOKEN } from "#local-kube/apiserver/testing/http-listener.ts";
 import { fleetManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 import { kubeconfigText } from "#tests/kubernetes/rig/kubeconfig.ts";
 

@@ -7,9 +7,9 @@ import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
-import { listenTls, openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { createClient } from "#kube/api-client.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { listenTls, openHttpListener, TOKEN } from "#local-kube/apiserver/testing/http-listener.ts";
 import { gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
 
 const MIB = 2 ** 20;

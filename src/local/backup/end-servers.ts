@@ -7,9 +7,9 @@ import { PODS } from "#api/core/resources.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isControlledBy, type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
-import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
-import type { StoreWrite } from "#cluster/store/store.ts";
-import { decoded, stamped } from "#cluster/store/stored-object.ts";
+import { SqliteDatabase } from "#local-kube/store/sqlite-database.ts";
+import type { StoreWrite } from "#local-kube/store/store.ts";
+import { decoded, stamped } from "#local-kube/store/stored-object.ts";
 
 const ROWS_AT_ONCE = 1000;
 

@@ -3,7 +3,7 @@ import { BoundSocket } from "node:net";
 import { join } from "node:path";
 import type { ApiHandler } from "#api/meta/exchange.ts";
 import { statusError } from "#api/meta/status.ts";
-import { createHttpServer } from "#cluster/apiserver/http-server.ts";
+import { createHttpServer } from "#local-kube/apiserver/http-server.ts";
 import { statusResponse } from "#net/http/api-listener.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";

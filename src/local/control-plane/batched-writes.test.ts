@@ -2,10 +2,10 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
-import { openHttpListener, TOKEN } from "#cluster/apiserver/testing/http-listener.ts";
 import { batchedTransport } from "#kube/transport/batched-transport.ts";
 import { TransportError, type TransportRequest } from "#kube/transport/transport.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
+import { openHttpListener, TOKEN } from "#local-kube/apiserver/testing/http-listener.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases";

@@ -1,10 +1,10 @@
 import { evictionBudget } from "#api/agones/cloud-product/eviction.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import { createUpkeep } from "#cluster/gc/upkeep.ts";
-import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import type { Client } from "#kube/client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { createUpkeep } from "#local-kube/gc/upkeep.ts";
+import { createScheduler } from "#local-kube/scheduler/scheduler.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";

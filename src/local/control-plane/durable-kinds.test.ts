@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
-import { MemoryStore } from "#cluster/store/testing/memory-store.ts";
 import { createClient } from "#kube/api-client.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { MemoryStore } from "#local-kube/store/testing/memory-store.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import type { ApiListeners } from "./api-listeners.ts";

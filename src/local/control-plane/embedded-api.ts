@@ -3,12 +3,12 @@ import type { CustomResourceDefinition } from "#api/core/custom-resource-definit
 import type { AdmissionPlugin, ApiGroup } from "#api/meta/admission.ts";
 import type { ApiHandler } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { createApiServer } from "#cluster/apiserver/server.ts";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
-import { openReconnectingLog } from "#cluster/node/logs/reconnecting-log.ts";
-import { openObjectStore } from "#cluster/store/object-store.ts";
-import { openSqliteStore } from "#cluster/store/sqlite-store.ts";
-import type { Store } from "#cluster/store/store.ts";
+import { createApiServer } from "#local-kube/apiserver/server.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
+import { openReconnectingLog } from "#local-kube/node/logs/reconnecting-log.ts";
+import { openObjectStore } from "#local-kube/store/object-store.ts";
+import { openSqliteStore } from "#local-kube/store/sqlite-store.ts";
+import type { Store } from "#local-kube/store/store.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";

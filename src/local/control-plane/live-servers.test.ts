@@ -1,8 +1,8 @@
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
-import type { ContainerInfo } from "#cluster/node/agent-server.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import type { ContainerInfo } from "#local-kube/node/agent-server.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { followLiveServers, type LiveServers } from "./live-servers.ts";
 

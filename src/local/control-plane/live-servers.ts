@@ -2,8 +2,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { objectKey } from "#api/meta/object.ts";
-import type { AgentClient } from "#cluster/node/agent-client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import type { AgentClient } from "#local-kube/node/agent-client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 

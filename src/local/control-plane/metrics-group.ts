@@ -8,9 +8,9 @@ import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { notFound, statusError } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
-import { parsePath } from "#cluster/apiserver/request/path.ts";
-import type { AgentClient } from "#cluster/node/agent-client.ts";
 import type { Reader } from "#kube/client.ts";
+import { parsePath } from "#local-kube/apiserver/request/path.ts";
+import type { AgentClient } from "#local-kube/node/agent-client.ts";
 import { pageNotFound } from "#net/http/respond.ts";
 
 const { group, version, kind, plural } = POD_METRICS;

@@ -2,9 +2,9 @@
 import { Gauge, type Registry } from "@prometheus-io/client";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ContainerUsage } from "#api/core/usage.ts";
-import type { AgentClient } from "#cluster/node/agent-client.ts";
 import { fleetLabelsOf } from "#controllers/metrics/fleet-series.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import type { AgentClient } from "#local-kube/node/agent-client.ts";
 
 interface Sources {
   readonly agent: Pick<AgentClient, "usage">;

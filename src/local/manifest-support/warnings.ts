@@ -7,7 +7,7 @@ import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { ENFORCE_MEMORY_ANNOTATION, memoryLimitOf } from "#api/core/usage.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { canSwitchUsers } from "#cluster/node/process/switch-user.ts";
+import { canSwitchUsers } from "#local-kube/node/process/switch-user.ts";
 import {
   CONTAINER_FIELDS,
   type FieldContext,

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, type ImageMap, imageMapData } from "#api/stadion/image-map.ts";
-import { startTestServer } from "#cluster/apiserver/testing/test-server.ts";
 import { createClient } from "#kube/api-client.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
+import { startTestServer } from "#local-kube/apiserver/testing/test-server.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { clusterImages } from "./image-resolver.ts";

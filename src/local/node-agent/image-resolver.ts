@@ -13,9 +13,9 @@ import {
   readImageMap,
   wrapperArguments,
 } from "#api/stadion/image-map.ts";
-import type { ImageCommand, ImageResolver } from "#cluster/node/image-resolver.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import type { ImageCommand, ImageResolver } from "#local-kube/node/image-resolver.ts";
 import { shellWord } from "#operations/hints.ts";
 import { snapshotFolder } from "#operations/snapshots/store.ts";
 import { fleetKeyOf } from "#operations/used-images.ts";

@@ -1,8 +1,8 @@
 /** Tells the node agent when matches begin and end, so that it can keep the log of each. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { MatchEnd } from "#api/core/logged-match.ts";
-import type { WatchMatches } from "#cluster/node/logs/match-logs.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import type { WatchMatches } from "#local-kube/node/logs/match-logs.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { describeMatch, matchEnd } from "#rules/match/describe.ts";
 import { isBetweenMatches, isInMatch, readMatch } from "#rules/match/read.ts";

@@ -3,15 +3,15 @@
 import { join, resolve } from "node:path";
 import { SIDECAR_NAME } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { createNodeAgent } from "#cluster/node/agent.ts";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
-import { createProcessHost } from "#cluster/node/process/create-process-host.ts";
 import { createClient } from "#kube/api-client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { batchedTransport } from "#kube/transport/batched-transport.ts";
 import { heldTransport } from "#kube/transport/held-transport.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
+import { createNodeAgent } from "#local-kube/node/agent.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
+import { createProcessHost } from "#local-kube/node/process/create-process-host.ts";
 import type { AllowedHosts } from "#net/http/allowed-hosts.ts";
 import { socketTarget } from "#net/http/local-socket.ts";
 import { systemClock as clock } from "#runtime/clock.ts";

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { hostname } from "node:os";
 import type { NodeAddress } from "#api/core/node.ts";
 import { type Quantity, quantityToString } from "#api/meta/quantity.ts";
-import { machineCapacity, type NodeDescription } from "#cluster/node/node-registration.ts";
+import { machineCapacity, type NodeDescription } from "#local-kube/node/node-registration.ts";
 
 export interface NodeSettings {
   readonly nodeAddress?: string;

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { podOf } from "#cluster/node/testing/worker-harness.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
+import { podOf } from "#local-kube/node/testing/worker-harness.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
 
 test.each([

@@ -1,7 +1,7 @@
 /** Serves the SDK on the ports that a manifest asks for, while they are free. Other servers get ports from `--sdk-ports`. */
 import { GRPC_PORT_ENV, HTTP_PORT_ENV } from "#api/agones/constants.ts";
-import { warnPodAndOwner } from "#cluster/node/pod/pod-events.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { warnPodAndOwner } from "#local-kube/node/pod/pod-events.ts";
 import type { SdkServer, SdkServerContext } from "#sdkserver/shared-server.ts";
 
 /** Admission fills the default ports into every GameServer, so asking for them takes this Pod annotation. */

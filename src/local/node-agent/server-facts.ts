@@ -4,9 +4,9 @@ import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type EndReason, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
-import type { DescribeServer } from "#cluster/node/state/pod-store.ts";
-import type { ServerFacts } from "#cluster/node/state/state-folder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import type { DescribeServer } from "#local-kube/node/state/pod-store.ts";
+import type { ServerFacts } from "#local-kube/node/state/state-folder.ts";
 import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
 import { verdictIn } from "#rules/match/wrapper-verdict.ts";
 

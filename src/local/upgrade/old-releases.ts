@@ -37,8 +37,8 @@ export async function refuseOldGames(dataDir: string): Promise<void> {
 
 /** Reads a copy, because opening a store also repairs it. */
 async function storedPods(dataDir: string): Promise<Pod[]> {
-  const { snapshotStore } = await import("#cluster/store/sqlite-snapshot.ts");
-  const { SqliteDatabase } = await import("#cluster/store/sqlite-database.ts");
+  const { snapshotStore } = await import("#local-kube/store/sqlite-snapshot.ts");
+  const { SqliteDatabase } = await import("#local-kube/store/sqlite-database.ts");
   const { objectsOf } = await import("../backup/end-servers.ts");
   await using copy = await mkdtempDisposable(join(tmpdir(), "stadion-store-"));
   await snapshotStore(join(dataDir, "store"), copy.path);

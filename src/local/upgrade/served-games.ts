@@ -1,7 +1,7 @@
 /** Finds the games that hold a gRPC stream to the node agent. It reads the agent's journal. */
 import { join } from "node:path";
 import { SIDECAR_NAME } from "#api/agones/constants.ts";
-import { readHandlerStates } from "#cluster/node/state/state-folder.ts";
+import { readHandlerStates } from "#local-kube/node/state/state-folder.ts";
 import { portAt, tcpConnections } from "#runtime/listening-ports.ts";
 import { streamsIn } from "#sdkserver/game-streams.ts";
 

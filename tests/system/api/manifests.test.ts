@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { Event } from "#api/core/event.ts";
 import type { Container, Pod, PodSpec } from "#api/core/pod.ts";
-import { canSwitchUsers } from "#cluster/node/process/switch-user.ts";
+import { canSwitchUsers } from "#local-kube/node/process/switch-user.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";

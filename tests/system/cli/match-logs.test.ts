@@ -5,8 +5,8 @@
  */
 import { existsSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
 import { agentSocket } from "#local/connection.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { fleet } from "#tests/process-harness/manifests.ts";

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { beforeAll, expect, test } from "vitest";
-import { createAgentClient } from "#cluster/node/agent-client.ts";
+import { createAgentClient } from "#local-kube/node/agent-client.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";

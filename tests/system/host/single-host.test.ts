@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
-import { snapshotStore } from "#cluster/store/sqlite-snapshot.ts";
 import { saveNodeName } from "#local/node-name.ts";
+import { SqliteDatabase } from "#local-kube/store/sqlite-database.ts";
+import { snapshotStore } from "#local-kube/store/sqlite-snapshot.ts";
 import { Cluster, ROOT } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { isAlive, killAll } from "#tests/process-harness/processes.ts";

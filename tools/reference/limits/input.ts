@@ -3,11 +3,11 @@
 import * as processor from "#allocation/processor/processor-server.ts";
 import * as input from "#api/meta/input-limits.ts";
 import * as status from "#api/meta/status.ts";
-import * as schema from "#cluster/apiserver/crd/schema-rules.ts";
-import * as decode from "#cluster/apiserver/protobuf/decode.ts";
-import * as wrappers from "#cluster/apiserver/protobuf/wrappers.ts";
 import * as review from "#extensions/extensions-handler.ts";
 import * as https from "#extensions/https-server.ts";
+import * as schema from "#local-kube/apiserver/crd/schema-rules.ts";
+import * as decode from "#local-kube/apiserver/protobuf/decode.ts";
+import * as wrappers from "#local-kube/apiserver/protobuf/wrappers.ts";
 import * as bodyText from "#net/http/body-text.ts";
 import * as peers from "#net/http/peer-limits.ts";
 import * as echo from "#ping/udp-echo.ts";
