@@ -9,6 +9,7 @@
  * await cluster.stop();
  */
 
+export { StadionError, type StadionErrorCode } from "./operations/errors.ts";
 export type {
   EndedMatch,
   EndedMatchesOptions,
@@ -21,7 +22,7 @@ export type {
   OpenMatch,
   OpenMatches,
   StopResult,
-} from "./library/match-types.ts";
+} from "./start-api/match-types.ts";
 export type {
   ApiObject,
   Condition,
@@ -30,8 +31,8 @@ export type {
   GameServer,
   GameServerState,
   ObjectOf,
-} from "./library/object-types.ts";
-export { start } from "./library/start.ts";
+} from "./start-api/object-types.ts";
+export { start } from "./start-api/start.ts";
 export type {
   AllocateOptions,
   Allocation,
@@ -43,5 +44,4 @@ export type {
   StartOptions,
   TokenOptions,
   WaitForFleetOptions,
-} from "./library/types.ts";
-export { StadionError, type StadionErrorCode } from "./operations/errors.ts";
+} from "./start-api/types.ts";

@@ -12,7 +12,7 @@ export function programs(root: string): Record<string, string> {
     "src/plugins/wasm-worker.ts",
     "src/local-kube/store/sqlite-worker.ts",
     "src/local-kube/node/process/portable-keeper.ts",
-    "src/library/host-process.ts",
+    "src/start-api/host-process.ts",
   ];
   return {
     ...Object.fromEntries(files.map((file) => [basename(file, ".ts"), file])),

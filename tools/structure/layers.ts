@@ -70,14 +70,14 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "replay",
     "check",
   ],
-  library: ["api", "rules", "runtime", "net", "kube", "local-kube", "operations", "local"],
-  "index.ts": ["operations", "library"],
+  "start-api": ["api", "rules", "runtime", "net", "kube", "local-kube", "operations", "local"],
+  "index.ts": ["operations", "start-api"],
   bin: ["*"],
 };
 
 /** The files that may import from outside `src/`, and what they may import there. */
 export const OUTSIDE_SRC: Readonly<Record<string, RegExp>> = {
-  "library/ended-matches.ts": /^\.\.\/clients\/node\/src\//,
+  "start-api/ended-matches.ts": /^\.\.\/clients\/node\/src\//,
 };
 
 /** Decision files are pure: they may import only `api`, `rules` and each other. */

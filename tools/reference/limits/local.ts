@@ -36,7 +36,7 @@ import * as problems from "#operations/manifest-errors/source.ts";
 import * as manifests from "#operations/manifests.ts";
 import * as replay from "#replay/simulate.ts";
 import * as line from "#wrapper/wait-for-line.ts";
-import * as ports from "../../../src/library/port-block.ts";
+import * as ports from "../../../src/start-api/port-block.ts";
 import { count, type LimitTables, size, time } from "./format.ts";
 
 function logBudget(ending: keyof typeof endedLogs.LIMITS.budgets): string {
