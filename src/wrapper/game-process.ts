@@ -9,8 +9,10 @@ import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { ChildGame } from "#runtime/games/child-game.ts";
-import { childrenOf, isGone } from "#runtime/games/process-tree.ts";
+import { nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
+import type { ProcessFamily } from "#runtime/socket-owner.ts";
+import { ChildGame } from "#runtime/supervision/child-game.ts";
+import { childrenOf, isGone } from "#runtime/supervision/process-tree.ts";
 import {
   ASSUMED_GRACE_MS,
   declaredPortsIn,
@@ -18,7 +20,7 @@ import {
   isGameCodeUnseen,
   pollUntil,
   REACTION_MS,
-} from "#runtime/games/stop-request.ts";
+} from "#runtime/supervision/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
@@ -27,9 +29,7 @@ import {
   sightGame,
   untilGameIsLost,
   untilOnlyScriptsRun,
-} from "#runtime/games/watch-game.ts";
-import { nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
-import type { ProcessFamily } from "#runtime/socket-owner.ts";
+} from "#runtime/supervision/watch-game.ts";
 import type { WrapperOptions } from "./options.ts";
 import { addToInput, copyInput, openPipes } from "./pipes.ts";
 import { hasEndedItself, isLauncher } from "./script-exit.ts";

@@ -7,7 +7,7 @@ import { constants, fstatSync, lstatSync, mkdtempSync, openSync, readlinkSync, r
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
-import { filesOf } from "#runtime/games/process-tree.ts";
+import { filesOf } from "#runtime/supervision/process-tree.ts";
 import { writeToPipe } from "#runtime/write-to-pipe.ts";
 
 const INPUT = "/proc/self/fd/0";

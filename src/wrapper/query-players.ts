@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { systemClock } from "#runtime/clock.ts";
-import { childrenOf } from "#runtime/games/process-tree.ts";
 import { killTree, sendSignal } from "#runtime/processes.ts";
+import { childrenOf } from "#runtime/supervision/process-tree.ts";
 
 const QUERY_TIMEOUT_MS = 5_000;
 /** How much is kept from each end of a long output. Some programs print their error first, and others last. */

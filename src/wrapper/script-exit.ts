@@ -1,8 +1,8 @@
 /** Tells whether a start script has died of its own `kill 0`, which destroys its game's exit code. */
 import { readdirSync, readlinkSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
-import { childrenOf } from "#runtime/games/process-tree.ts";
 import { type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
+import { childrenOf } from "#runtime/supervision/process-tree.ts";
 
 /** Call while the game is ready. A game has a socket then, and a script has only children. False except on Linux. */
 export function isLauncher(pid: number): boolean {

@@ -6,10 +6,10 @@ import { closeSync } from "node:fs";
 import { Socket } from "node:net";
 import { StadionError } from "#operations/errors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
-import { ChildGame } from "#runtime/games/child-game.ts";
-import { ASSUMED_GRACE_MS, declaredPortsIn, type StopRequest } from "#runtime/games/stop-request.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
+import { ChildGame } from "#runtime/supervision/child-game.ts";
+import { ASSUMED_GRACE_MS, declaredPortsIn, type StopRequest } from "#runtime/supervision/stop-request.ts";
 import { copyInput, openPipes } from "#wrapper/pipes.ts";
 
 export interface GameProcessOptions {

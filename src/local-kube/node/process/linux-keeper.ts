@@ -2,27 +2,27 @@
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { READER_KILLED, type StopTarget, type StopWarning } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { SeenGame } from "#runtime/games/decide-guessed-stop.ts";
-import { followGame } from "#runtime/games/follow-game.ts";
-import { childrenOf, isGone, membersOf, type ProcessTree } from "#runtime/games/process-tree.ts";
-import { stopGame } from "#runtime/games/stop-game.ts";
+import type { Logger } from "#runtime/logger.ts";
+import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
+import type { SeenGame } from "#runtime/supervision/decide-guessed-stop.ts";
+import { followGame } from "#runtime/supervision/follow-game.ts";
+import { childrenOf, isGone, membersOf, type ProcessTree } from "#runtime/supervision/process-tree.ts";
+import { stopGame } from "#runtime/supervision/stop-game.ts";
 import {
   exitCodeAfter,
   pollUntil,
   type StopOptions,
   type StopRequest,
   type StopVerdict,
-} from "#runtime/games/stop-request.ts";
+} from "#runtime/supervision/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
   GAME_LOST_GRACE_MS,
   sightGame,
   untilGameIsLost,
-} from "#runtime/games/watch-game.ts";
-import type { Logger } from "#runtime/logger.ts";
-import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
-import { sendSignal } from "#runtime/processes.ts";
+} from "#runtime/supervision/watch-game.ts";
 import { writeToPipe } from "#runtime/write-to-pipe.ts";
 import {
   gameFileOf,

@@ -11,7 +11,6 @@
  */
 import { basename, dirname, join } from "node:path";
 import type { Clock } from "#runtime/clock.ts";
-import { withoutSharedWine } from "#runtime/games/wine.ts";
 import type { Logger } from "#runtime/logger.ts";
 import {
   commandLineOf,
@@ -23,6 +22,7 @@ import {
   variableOfAll,
 } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
+import { withoutSharedWine } from "#runtime/supervision/wine.ts";
 import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
 import { untilOutputIsLogged } from "./output-reader.ts";

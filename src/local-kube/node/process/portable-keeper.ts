@@ -9,8 +9,8 @@ import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { holdSocket, listen } from "#net/http/listen.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { ChildGame } from "#runtime/games/child-game.ts";
 import { exitCodeOf, killTree } from "#runtime/processes.ts";
+import { ChildGame } from "#runtime/supervision/child-game.ts";
 import { exitFileOf, keeperFileOf, type SpawnRequest } from "./process-host.ts";
 import { type KeeperRecord, logStopSteps, logToRun, readNotes } from "./run-files.ts";
 

@@ -5,8 +5,8 @@
  * `RUN.log` (standard output and error) and, at the exit, `RUN.exit`.
  */
 import type { StopTarget, StopWarning } from "#api/core/supervision.ts";
-import type { StopRequest } from "#runtime/games/stop-request.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
+import type { StopRequest } from "#runtime/supervision/stop-request.ts";
 import type { ExecResult, Spawned, Stdio } from "./spawn.ts";
 
 export interface ProcessUser {
