@@ -13,7 +13,7 @@ import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { RestorePause } from "./admit/restore-pause.ts";
 import { AllocationEngine, type EngineOptions } from "./engine.ts";
-import { watchStoppedPods } from "./matches/local/game-exits.ts";
+import { watchStoppedPods } from "./matches/this-cluster/game-exits.ts";
 import { type Pipeline, type PipelineOptions, pipelineToEngine } from "./pipeline.ts";
 
 /** How long a new replica waits for the sets' weights. Without them, it takes a rejected version for a normal one. */

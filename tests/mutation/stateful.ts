@@ -23,7 +23,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
       "keys/*",
       "select/!(select.prop)",
       "admit/overload",
-      "matches/local/joins",
+      "matches/this-cluster/joins",
       "route/multi-cluster",
     ],
   ),
@@ -79,8 +79,11 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   ),
   matches: inside(
     "allocation",
-    ["matches/local/{ends,fresh-reads,joins,match-index,matches}", "matches/steps/{current-server,match-servers}"],
-    ["matches/local/*", "matches/steps/*", "serve/join-routes"],
+    [
+      "matches/this-cluster/{ends,fresh-reads,joins,match-index,matches}",
+      "matches/steps/{current-server,match-servers}",
+    ],
+    ["matches/this-cluster/*", "matches/steps/*", "serve/join-routes"],
   ),
   drains: inside(
     "controllers",

@@ -126,13 +126,13 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     why: "is built on the files that all of allocation shares, so they may not import it",
   },
   {
-    from: /^allocation\/matches\/local\//,
+    from: /^allocation\/matches\/this-cluster\//,
     to: /^allocation\/matches\/(clusters|steps)\//,
-    why: "is built on the service of one cluster, so matches/local may not import it",
+    why: "is built on the service of one cluster, so matches/this-cluster may not import it",
   },
   {
     from: /^allocation\/matches\/clusters\//,
-    to: /^allocation\/matches\/(local|steps)\//,
+    to: /^allocation\/matches\/(this-cluster|steps)\//,
     why: "may not be imported by matches/clusters, which reaches every cluster through a Place",
   },
   {

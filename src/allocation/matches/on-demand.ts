@@ -8,7 +8,7 @@ import { Admission } from "../admit/admission.ts";
 import { RestorePause } from "../admit/restore-pause.ts";
 import type { ApiCheck } from "../route/api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "../route/cluster-monitor.ts";
-import { watchStoppedPods } from "./local/game-exits.ts";
+import { watchStoppedPods } from "./this-cluster/game-exits.ts";
 import { type Matches, type MatchServiceOptions, matchService } from "./wire.ts";
 
 export type OnDemandOptions = ClusterOptions &

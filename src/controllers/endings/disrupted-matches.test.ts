@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MatchIndex } from "#allocation/matches/local/match-index.ts";
+import { MatchIndex } from "#allocation/matches/this-cluster/match-index.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";

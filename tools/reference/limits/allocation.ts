@@ -1,9 +1,9 @@
 /** The limits that a matchmaker meets. */
 
 import * as budgets from "#allocation/matches/budgets.ts";
-import * as matchIndex from "#allocation/matches/local/match-index.ts";
 import * as pages from "#allocation/matches/service.ts";
 import * as load from "#allocation/matches/steps/await-load.ts";
+import * as matchIndex from "#allocation/matches/this-cluster/match-index.ts";
 import * as matchRequest from "#allocation/matches/validate.ts";
 import * as processor from "#allocation/processor/processor-server.ts";
 import * as protocol from "#allocation/processor/protocol.ts";

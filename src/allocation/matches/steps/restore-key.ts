@@ -12,7 +12,7 @@ import { requesterOf } from "../../admit/admission.ts";
 import { RETRY_MS } from "../../admit/job.ts";
 import { type KeyContext, KeyRecord, retrying } from "../../keys/key-record.ts";
 import { allocated, type Step } from "../../outcome.ts";
-import type { MatchIndex } from "../local/match-index.ts";
+import type { MatchIndex } from "../this-cluster/match-index.ts";
 
 export const restoreKey =
   (index: Pick<MatchIndex, "running">, keys: KeyContext, gates: FeatureGates): Step =>

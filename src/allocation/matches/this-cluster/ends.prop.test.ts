@@ -1,6 +1,6 @@
 /**
  * Invariant 18: every call that reports an end, against how each match really ended, while faults begin and end at any moment.
- * `END_RUNS=200 npm test -- matches/local/ends.prop` tries more cases.
+ * `END_RUNS=200 npm test -- matches/this-cluster/ends.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
