@@ -40,7 +40,7 @@ function portTaken({ port, message }: PortInUseError, { grpcPort, httpPort }: Se
 }
 
 async function local(config: Settings, signal: AbortSignal): Promise<void> {
-  const { runLocalMode } = await import("#sdkserver/local/local-mode.ts");
+  const { runLocalMode } = await import("#sdkserver/standalone/local-mode.ts");
   await runLocalMode(
     {
       file: config.file,
