@@ -46,7 +46,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
     [
       ...["engine", "keys/*", "write/*", "route/{cluster-pin,follow-key,pin-overload}", "admit/{overload,fairness}"],
       "select/{join-world,leaving-nodes,seats,suspect-nodes,version-weights}",
-      "matches/{local/joins,local/join-in-drains,steps/await-load}",
+      "matches/{this-cluster/joins,this-cluster/join-in-drains,steps/await-load}",
       "../controllers/allocation/claim-controller",
     ],
   ),
