@@ -70,6 +70,8 @@ export class MultiClusterRequest {
   #isInDoubt = false;
   /** The clusters that may have the match which the request names. */
   #possibleHomes: readonly Target[] = [];
+  /** The cluster that has said that it has that match. */
+  #home: Target | undefined;
 
   /** `targets` are in order of preference. */
   constructor(context: Context, allocation: GameServerAllocation, call: Call, targets: readonly Target[]) {
@@ -142,6 +144,7 @@ export class MultiClusterRequest {
     );
     const named = { ...this.#allocation, spec: { ...spec, selectors } };
     const home = await findMatch(named, reachable, { ...this.#call, deadline: this.#deadline }, this.#context.local);
+    this.#home = home;
     this.#possibleHomes = home ? [home] : this.#all;
     if (!home || home === this.#choices[0]) return false;
     const { explanation } = home;
@@ -282,7 +285,7 @@ export class MultiClusterRequest {
     }
     const { failure } = outcome;
     const facts = { hasKey: key !== undefined, dryRun, isOutOfTurn, hasWaited: waitSeconds > 0 };
-    const visit = decideVisit(outcome, { ...facts, isAborted: signal.aborted });
+    const visit = decideVisit(outcome, { ...facts, isAborted: signal.aborted, hasMatch: target === this.#home });
     const isFailure = visit.result === "Failed";
     target.info = failure.info;
     this.#explain(target, visit.result, isFailure ? failure.message : undefined);
@@ -359,5 +362,6 @@ const isHealthy = ({ cluster }: Target): boolean =>
 const mayServeLater = (target: Target): boolean =>
   hasResponded(target) || target.explanation.result === "Down" || target.info?.reason === "UNAVAILABLE";
 
-const isSilent = (target: Target): boolean =>
-  !hasResponded(target) && (hasFailed(target) || target.cluster.standing() === "down");
+/** It has said nothing about its servers. */
+const isSilent = ({ explanation: { result }, cluster }: Target): boolean =>
+  result !== "NoServer" && (result === "Failed" || result === "Overloaded" || cluster.standing() === "down");

@@ -231,3 +231,30 @@ test("a world stays in the one cluster that its request selects", async () => {
   const multiClusterSetting = { policySelector: { matchLabels: { [REGION_LABEL]: "farr" } } };
   expect((await send({ multiClusterSetting })).error?.reported.metadata?.message).toContain('"farr"');
 });
+
+test("a player who may be in an overloaded cluster is not told that there is no server", async () => {
+  const { send, endpoint } = await openFakeClusters(["far", "local"]);
+  endpoint("far").behavior = "overloaded";
+  const { error, status } = await send({ selectors: withValue("players", "ana").slice(0, 1) });
+  expect((error?.reported ?? status?.errorInfo)?.reason).toBe("UNAVAILABLE");
+});
+
+test.each([
+  ["far", "local"],
+  ["local", "far"],
+])("a match in a cluster that is too busy to admit a player is not started again: %s, %s", async (...order) => {
+  const { world, send, endpoint } = await openFakeClusters(order);
+  await world.make(serverOf("idle"));
+  const far = endpoint("far");
+  const allocate = far.allocate.bind(far);
+  const busy = vi.spyOn(far, "allocate").mockImplementation((request, ...rest) => {
+    far.behavior = request.idempotencyKey ? "overloaded" : "working";
+    return allocate(request, ...rest);
+  });
+  const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };
+  const { error, status } = await send(request);
+  expect((error?.reported ?? status?.errorInfo)?.reason).toBe("OVERLOADED");
+  busy.mockRestore();
+  far.behavior = "working";
+  expect(await send(request)).toMatchObject({ outcome: "far" });
+});

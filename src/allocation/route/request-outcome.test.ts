@@ -9,7 +9,14 @@ const DOWN = refused(failure("Unavailable", "no connection"));
 const REUSED = refused(failure("AlreadyExists", "the key belongs to another request"));
 const LOST = failed(failure("DeadlineExceeded", "timed out"), true);
 
-const VISIT: VisitFacts = { hasKey: false, dryRun: false, isOutOfTurn: false, hasWaited: false, isAborted: false };
+const VISIT: VisitFacts = {
+  hasKey: false,
+  dryRun: false,
+  isOutOfTurn: false,
+  hasWaited: false,
+  isAborted: false,
+  hasMatch: false,
+};
 const MOVES_ON = { result: "Failed", stops: false, releasesPin: true, replacesOutcome: true, isInDoubt: false };
 const STAYS = { stops: true, releasesPin: false };
 

@@ -18,6 +18,8 @@ export interface VisitFacts {
   readonly isOutOfTurn: boolean;
   readonly hasWaited: boolean;
   readonly isAborted: boolean;
+  /** The cluster has the match that the request names. */
+  readonly hasMatch: boolean;
 }
 
 export interface VisitDecision {
@@ -38,7 +40,8 @@ export function decideVisit({ type, failure }: Failed, facts: VisitFacts): Visit
   const mayHoldKey = facts.hasKey && (type === "unknown" || failure.code === "AlreadyExists");
   return {
     result,
-    stops: mayHoldKey || facts.isAborted,
+    // Another cluster would say that there is no such match, or start it again.
+    stops: mayHoldKey || facts.isAborted || (facts.hasMatch && result === "Overloaded"),
     releasesPin: !mayHoldKey,
     // The caller gets the outcome of the last cluster in order, even if one that was down is tried after it.
     replacesOutcome: result !== "Failed" || mayHoldKey || !facts.isOutOfTurn || facts.hasWaited,
