@@ -1,5 +1,5 @@
 /**
- * Bugs that the simulation finds and that are not fixed yet. Each is also in docs/known-issues.md.
+ * Bugs that the simulation finds and that are not fixed yet. Each is also in maintainers/rare-bugs.md or docs/what-can-be-lost.md.
  * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Give it an example and a near miss in
  * `known-failures.test.ts`. Delete it with the fix.
  */
