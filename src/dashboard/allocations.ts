@@ -22,7 +22,7 @@ import type { Allocation, DryRun } from "./allocation-protocol.ts";
 import { MATCH_HAS_ENDED, previewKey } from "./key-preview.ts";
 import type { Backend } from "./options.ts";
 import { explainSelection, type Selection } from "./selection.ts";
-import { toYaml } from "./server-views.ts";
+import { toYaml } from "./server-page.ts";
 import { addressesOf, refOf } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
 

@@ -12,6 +12,7 @@ import type { Event } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
+import { MATCHHISTORIES, type MatchHistory } from "#api/endings/history.ts";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
@@ -28,6 +29,7 @@ import { whyUnreadable } from "#diagnosis/source.ts";
 import { trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Reader } from "#kube/client.ts";
 import { type EligibilityOf, observedEligibility } from "#operations/eligibility.ts";
+import type { UsageOf } from "#operations/server-usage.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { History, SAMPLE_MS } from "./history.ts";
@@ -36,6 +38,7 @@ import { drainOf } from "./server-drain.ts";
 import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
 import { addTransition } from "./timelines.ts";
+import { followUsage } from "./usage.ts";
 
 export const MAX_NAMESPACE_CACHES = 16;
 const PROBE_MS = 10_000;
@@ -47,11 +50,14 @@ export class ClusterCache {
   readonly sets: Source<GameServerSet>;
   readonly autoscalers: Source<FleetAutoscaler>;
   readonly records: Source<GameServerRecord>;
+  /** Empty until `followHistory` is called. Nothing else needs it, so it is never reported as missing. */
+  readonly histories: Source<MatchHistory>;
   readonly nodes: Source<Node>;
   readonly demands: Source<AllocationDemand>;
   readonly policies: Source<GameServerAllocationPolicy>;
   readonly healthReports: Source<ClusterHealthReport>;
   readonly ends: ObservedEnds;
+  readonly usage: () => UsageOf | undefined;
   readonly timelines: WeakMap<ObservedServer, Transition[]> = new WeakMap();
   readonly history: History = new History();
   /** Resolves when there is something to show, which may be an error. */
@@ -73,6 +79,8 @@ export class ClusterCache {
     this.sets = new Source(client, GAMESERVERSETS, scope);
     this.autoscalers = new Source(client, FLEETAUTOSCALERS, scope);
     this.records = new Source(client, GAMESERVERRECORDS, scope);
+    this.histories = new Source(client, MATCHHISTORIES, scope);
+    this.usage = followUsage(cluster, clock, namespace);
     this.demands = new Source(client, ALLOCATIONDEMANDS, scope);
     this.policies = new Source(client, GAMESERVERALLOCATIONPOLICIES, scope);
     this.healthReports = new Source(client, CLUSTERHEALTHREPORTS, scope);
@@ -98,6 +106,7 @@ export class ClusterCache {
       pods: this.#pods.informer,
       nodes: this.nodes.informer,
       records: this.records.informer,
+      histories: this.histories.informer,
       warnings: this.#warnings.informer,
     };
     this.ends = new ObservedEnds(informers, clock, this.#stop.signal);
@@ -157,6 +166,11 @@ export class ClusterCache {
   /** Returns a function that is valid for one frame. */
   eligibility(): EligibilityOf {
     return observedEligibility(this.nodes.lister.list(), this.sets.lister.list());
+  }
+
+  followHistory(): this {
+    void this.servers.informer.ready().then(() => this.histories.informer.run(this.#stop.signal));
+    return this;
   }
 
   stop(): void {
@@ -242,7 +256,7 @@ export class ClusterCaches {
   #restricted = false;
 
   constructor(cluster: Cluster, clock: Clock) {
-    this.#open = (namespace) => new ClusterCache(cluster, clock, namespace);
+    this.#open = (namespace) => new ClusterCache(cluster, clock, namespace).followHistory();
     this.#clusterWide = this.#open();
   }
 

@@ -1,7 +1,7 @@
 /** What the pages show of ended servers. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { parseTime } from "#api/meta/time.ts";
-import { lastLineOf, summarize } from "#diagnosis/ends/describe-end.ts";
+import { lastLineOf } from "#diagnosis/ends/describe-end.ts";
 import type { ServerEnd } from "#diagnosis/ends/observed-ends.ts";
 import { hasServerFailed } from "#diagnosis/ends/observed-servers.ts";
 import type { Ending, Ref } from "./protocol.ts";
@@ -15,11 +15,14 @@ export interface EndedServer extends Ref, Pick<ServerEnd, "observed" | "record">
   readonly node: string | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly ending: Ending;
+  /** True if its reason is a failure, whatever became of its stop. */
+  readonly hasFailedReason: boolean;
   /** The game's last lines. */
   readonly output: string | undefined;
 }
 
-export function endedServer({ namespace, ending, match, isFailedMatch, observed, record }: ServerEnd): EndedServer {
+export function endedServer(end: ServerEnd): EndedServer {
+  const { namespace, ending, summary, match, isFailedMatch, observed, record } = end;
   const { fleetName, message } = ending;
   const output = ending.output?.slice(-MAX_OUTPUT_LENGTH);
   const failed = hasServerFailed(ending);
@@ -38,12 +41,14 @@ export function endedServer({ namespace, ending, match, isFailedMatch, observed,
       isFailedMatch,
       matchStart: parseTime(ending.matchStartedAt),
       reason: shorten(ending.reason),
-      summary: shorten(summarize(ending)),
+      summary: shorten(summary),
+      hasFailedStop: ending.stopFailure !== undefined,
       detail: failed && message ? shorten(message) : undefined,
       exitCode: ending.exitCode,
       signal: ending.signal?.slice(0, 16),
       lastLine: failed ? lastLineOf(output) : undefined,
     },
+    hasFailedReason: hasServerFailed({ ...ending, stopFailure: undefined }),
     output,
     observed,
     record,

@@ -42,11 +42,12 @@ import {
   type View,
 } from "./protocol.ts";
 import { revisionRows, summarizeRollout } from "./rollouts.ts";
+import { indexOf } from "./search.ts";
 import { drainOf } from "./server-drain.ts";
 import { groupRow } from "./server-rows.ts";
 import type { Source } from "./source.ts";
 import { countPhases, createdAt, eventRows, imageOf, paginate, phaseOf, refOf } from "./summaries.ts";
-import { matchesSearch, type ViewContext } from "./view-query.ts";
+import type { ViewContext } from "./view-query.ts";
 
 const NODES_PER_PAGE = 12;
 const MAX_CELLS = 1500;
@@ -77,10 +78,12 @@ function latestFailures(failed: readonly EndedServer[] = []): Page<ServerRow> {
 
 /** Fleets with problems come first. */
 function fleetRows({ cache, query: { namespace, search, page } }: ViewContext, health: Health): Page<FleetRow> {
-  const matching = cache.fleets
+  const sorted = cache.fleets
     .in(namespace)
-    .filter(({ metadata, spec }) => matchesSearch(search, metadata, [imageOf(spec.template.spec)]))
-    .sort((a, b) => health.urgencyOf(objectKey(b)) - health.urgencyOf(objectKey(a)) || byName(a, b));
+    .toSorted((a, b) => health.urgencyOf(objectKey(b)) - health.urgencyOf(objectKey(a)) || byName(a, b));
+  const matching = search.filter(sorted, ({ metadata: { name, labels }, spec }) =>
+    indexOf({ name, labels, texts: [imageOf(spec.template.spec)] }),
+  );
   const fleets = paginate(matching, page);
   return { ...fleets, items: fleets.items.map((fleet) => fleetRow(cache, fleet, health)) };
 }

@@ -1,49 +1,89 @@
 /** The log of one match, without the lines of its server's other matches. */
 
 import { text } from "node:stream/consumers";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { statusError } from "#api/meta/status.ts";
+import { statusError, unlessNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { openLog } from "#operations/logs.ts";
+import { describeMatch } from "#rules/match/describe.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { explain } from "./errors.ts";
 import type { MatchLog, MatchRow } from "./match-protocol.ts";
 import { findMatchRow } from "./match-views.ts";
 import type { Backend } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
-import { newestNamed } from "./server-views.ts";
+import { newestNamed } from "./server-page.ts";
 import { requireName } from "./view-query.ts";
 
+const NO_ID = "it has no ID, and nothing shows which lines of its server's log are its own";
+
+/** With `untilEnd`, it answers only once the game has stopped, so that the lines of its save are included. */
 export async function readMatchLog(backend: Backend, body: JsonObject, signal: AbortSignal): Promise<MatchLog> {
   const [namespace, name] = [requireName("namespace", body.namespace), requireName("name", body.name)];
-  const cache = backend.caches.for(namespace);
-  const match = findMatchRow(cache, { namespace, name, uid: String(body.uid) });
-  if (!match || !backend.matchLog) throw statusError("NotFound", `This match of game server ${name} is not known`);
+  const match = findMatchRow(backend.caches.for(namespace), { namespace, name, uid: String(body.uid) });
+  if (!match) throw statusError("NotFound", `This match of game server ${name} is not known`);
+  const follow = body.untilEnd === true && match.endedAt !== undefined;
+  const lines: string[] = [];
   try {
-    return { text: (await Array.fromAsync(backend.matchLog(match, MAX_LOG_LINES, signal))).join("\n") };
-  } catch (error) {
-    const { ending } = cache.ends.serverEnd(match.server.uid) ?? {};
-    const isLast = !!ending?.inMatch && parseTime(ending.matchStartedAt) === match.startedAt;
-    const lastLines = (isLast && (ending.onlyMatch || !match.matchId) && ending.output) || "";
-    if (match.matchId) {
-      const rest = lastLines ? "Its record has these last lines." : "Its server's page may have more.";
-      return { text: lastLines, problem: `Cannot show the log of this match: ${explain(error)}. ${rest}` };
+    for await (const block of linesOf(backend, match, follow, signal)) {
+      for (const line of block.toString().split("\n")) lines.push(line);
+      lines.splice(0, lines.length - MAX_LOG_LINES);
     }
-    // Logs are found by name, so an earlier server must not get a later one's.
-    const whole = newestNamed(cache, namespace, name) === match.server.uid && (await serverLog(backend, match, signal));
-    return whole || lastLines
-      ? { text: whole || lastLines, problem: "This match has no ID, so this is the output of its whole server." }
-      : { text: "", problem: "Cannot show the log of this match: its server's log is gone." };
+    return { text: lines.join("\n") };
+  } catch (error) {
+    if (lines.length > 0) return { text: lines.join("\n"), problem: `The rest is missing: ${explain(error)}.` };
+    const lastLines = recordedLines(backend, match);
+    const rest = lastLines ? "Its record has these last lines." : "Its server's page may have more.";
+    return { text: lastLines, problem: `Cannot show the log of this match: ${explain(error)}. ${rest}` };
   }
 }
 
-function serverLog(
-  { caches, transport, isLocal = false }: Backend,
-  { server }: MatchRow,
+async function* linesOf(
+  backend: Backend,
+  match: MatchRow,
+  follow: boolean,
   signal: AbortSignal,
-): Promise<string> {
-  const { namespace, name, uid } = server;
-  const { container } = caches.for(namespace).ends.servers.get(uid)?.server.spec ?? {};
-  return openLog(transport, { namespace, name, container, tail: MAX_LOG_LINES, includeEnded: isLocal, signal })
-    .then(text)
-    .catch(() => "");
+): AsyncGenerator<Buffer | string> {
+  const { caches, client, transport, isLocal = false, matchLog } = backend;
+  const { namespace, name, uid } = match.server;
+  const cache = caches.for(namespace);
+  const observed = cache.ends.servers.get(uid);
+  // Logs are found by name, so an earlier server must not get a later one's.
+  if (
+    !match.matchId &&
+    observed &&
+    newestNamed(cache, namespace, name) === uid &&
+    isAlone(observed.server, match, isLocal)
+  ) {
+    const request = { namespace, name, container: observed.server.spec.container, tail: MAX_LOG_LINES, signal };
+    // A server that can be reused has a log that never ends.
+    const isLast = follow && !observed.server.spec.reuse;
+    const whole = await text(await openLog(transport, { ...request, follow: isLast, includeEnded: isLocal }));
+    // The next match may have begun during the read.
+    const later = (await unlessNotFound(client.get(GAMESERVERS, namespace, name))) ?? observed.server;
+    if (!isAlone(later, match, isLocal)) throw new Error(NO_ID);
+    if (whole) yield whole.replace(/\n$/, "");
+    return;
+  }
+  // The local node agent cuts out only the matches that have an ID.
+  if (!matchLog || (isLocal && !match.matchId)) throw new Error(NO_ID);
+  yield* matchLog(match, { tail: MAX_LOG_LINES, follow }, signal);
+}
+
+/** True if the server's log has no other match. A Pod's log has all runs, and a local one only the latest. */
+function isAlone(server: GameServer, { uid }: MatchRow, isLocal: boolean): boolean {
+  const { isOfThisRun, isFirstOfRun, followsAnother, sharesOutput } = readMatch(server);
+  const isFirst = isLocal ? isFirstOfRun : !followsAnother;
+  return describeMatch(server).matchUid === uid && isOfThisRun && isFirst && !sharesOutput;
+}
+
+/** Empty unless its server has ended in it, and those lines are of this match alone. */
+function recordedLines({ caches, isLocal = false }: Backend, match: MatchRow): string {
+  const { ending, observed } = caches.for(match.server.namespace).ends.serverEnd(match.server.uid) ?? {};
+  const isLast = !!ending?.inMatch && parseTime(ending.matchStartedAt) === match.startedAt;
+  return (
+    (isLast && (ending.onlyMatch || (observed && isAlone(observed.server, match, isLocal))) && ending.output) || ""
+  );
 }

@@ -1,7 +1,7 @@
 /** The names by which a matchmaker knows a server: its world and its match ID. */
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { MATCH_LABEL, matchIdIn, matchLabelOf, worldLabelOf } from "#rules/match/names.ts";
+import { MATCH_LABEL, matchIdIn } from "#rules/match/names.ts";
 import { isBetweenMatches, readMatch } from "#rules/match/read.ts";
 import type { ServerRow } from "./protocol.ts";
 import { shorten } from "./summaries.ts";
@@ -18,16 +18,6 @@ export function namesOf(server: GameServer): Names {
   };
 }
 
-/** Every match that the server hosts, as the label would name it. The label itself has only the latest. */
-export const hostedLabels = (server: GameServer): string[] =>
-  isBetweenMatches(server) ? [] : readMatch(server).idLabels.map((value) => `${MATCH_LABEL}=${value}`);
-
-/** Tests whether a server hosts the match with exactly this ID. */
-export function hostMatcher(matchId: string): (server: GameServer) => boolean {
-  const label = `${MATCH_LABEL}=${matchLabelOf(matchId)}`;
-  return (server) => hostedLabels(server).includes(label);
-}
-
 /** A record has only labels, which hold a digest in place of a name that is no label value. */
 export const namesInLabels = (labels: Labels): Names => ({ world: labels[WORLD_LABEL], matchId: labels[MATCH_LABEL] });
 
@@ -35,9 +25,3 @@ export const shortNames = ({ world, matchId }: Names): Names => ({
   world: world && shorten(world),
   matchId: matchId && shorten(matchId),
 });
-
-/** Tests whether labels hold the digest of exactly this name. */
-export function digestMatcher(name: string): (labels: Labels) => boolean {
-  const [world, matchId] = [worldLabelOf(name), matchLabelOf(name)];
-  return (labels) => labels[WORLD_LABEL] === world || labels[MATCH_LABEL] === matchId;
-}

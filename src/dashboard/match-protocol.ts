@@ -2,6 +2,18 @@
 import type { Page, Phase, Ref } from "./list-protocol.ts";
 
 export const MATCH_FILTERS = ["Running", "Ended", "Failed"] as const;
+export const HOUR_MS = 3_600_000;
+
+export type Outcome = "Completed" | "Failed" | "Disrupted" | "Cancelled" | "Unknown";
+
+/** Every outcome, in the order and with the colour and shape in which it is charted. */
+export const OUTCOME_PHASES: Readonly<Record<Outcome, Phase>> = {
+  Failed: "Failed",
+  Disrupted: "Starting",
+  Cancelled: "Reserved",
+  Unknown: "Stopping",
+  Completed: "Ready",
+};
 
 export interface MatchRow {
   /** The match UID. */
@@ -16,20 +28,61 @@ export interface MatchRow {
   /** `Loading`, `Running` or `Replaced`, or its outcome. */
   readonly state: string;
   readonly phase: Phase;
+  /** The diagnosis of its end. */
   readonly detail?: string;
   readonly startedAt?: number;
   readonly endedAt?: number;
   /** False if `endedAt` is only when the end was noticed. */
   readonly endedAtExact?: boolean;
+  readonly outcome?: string;
   readonly stopResult?: string;
+  /** That result with its failure. Absent if the game did not stop. */
+  readonly stop?: string;
   /** False once it has ended, and on a server that hosts several matches. */
   readonly canEnd: boolean;
+}
+
+export type OutcomeCounts = Readonly<Record<Outcome, number>>;
+
+export interface Hour {
+  readonly start: number;
+  readonly outcomes: OutcomeCounts;
+  /** Some of its ends may be missing. */
+  readonly hasGap: boolean;
+}
+
+/** A time in which ends may be missing. Without `from`, the namespace's history begins at `to`. */
+export interface HistoryGap {
+  readonly namespace: string;
+  readonly from?: number;
+  readonly to: number;
+}
+
+export interface HistoryStatus {
+  /** Why there is none. */
+  readonly missing?: string;
+  /** When it was last written. */
+  readonly until?: number;
+  /** Those in the selected time, newest first. */
+  readonly gaps: Page<HistoryGap>;
 }
 
 export interface MatchesView {
   readonly type: "matches";
   readonly matches: Page<MatchRow>;
   readonly running: number;
+  /** Of the ended matches in the list. */
+  readonly totals: {
+    readonly matches: number;
+    readonly atLeast: boolean;
+    readonly outcomes: OutcomeCounts;
+    readonly failedStops: number;
+  };
+  /** The last day of the selected fleet, oldest first. Empty if no match is known to have ended in it. */
+  readonly hours: readonly Hour[];
+  readonly history: HistoryStatus;
+  /** The names that the list can be filtered by. */
+  readonly fleets: readonly string[];
   /** Set while the outcomes do not come from the match service. */
   readonly unchecked: string;
 }
@@ -37,6 +90,13 @@ export interface MatchesView {
 export interface MatchView {
   readonly type: "match";
   readonly match: MatchRow;
+}
+
+/** A server of which nothing but its matches is known. */
+export interface RemovedServerView {
+  readonly type: "removed-server";
+  readonly server: Ref;
+  readonly matches: Page<MatchRow>;
 }
 
 export interface MatchLog {

@@ -1,121 +1,128 @@
-/** The list of running and recently ended matches. */
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+/** The list of running and ended matches, and the page of one match. */
+import type { Event } from "#api/core/event.ts";
+import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
-import { type KnownMatch, knownMatch } from "#diagnosis/ends/observed-matches.ts";
+import { totalsOf } from "#diagnosis/ends/match-history.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
-import { markOf } from "#rules/match/marks.ts";
-import { matchLabelOf } from "#rules/match/names.ts";
-import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import type { MatchesView, MatchRow } from "./match-protocol.ts";
-import type { Ref, View } from "./protocol.ts";
-import { paginate, shorten } from "./summaries.ts";
-import { matchesSearch, type ViewContext } from "./view-query.ts";
+import { explain } from "./errors.ts";
+import { type HistoryGap, HOUR_MS, type Hour, type MatchesView, type MatchRow } from "./match-protocol.ts";
+import { endedEntries, endedMatchRow, type MatchEntry, runningEntries, runningMatchRow } from "./match-rows.ts";
+import { MAX_CHOICES, type Ref, type View } from "./protocol.ts";
+import { paginate, refOf } from "./summaries.ts";
+import type { ViewContext, ViewQuery } from "./view-query.ts";
 
-interface Entry {
-  readonly match: KnownMatch;
-  readonly row: MatchRow;
-}
+const CHARTED_HOURS = 24;
+const MAX_GAPS = 5;
 
-/** Running matches come first. Both parts start with the newest. */
-export function matchesView({ cache, query }: ViewContext): MatchesView {
-  const { namespace, fleet, phase, search, searchText, page } = query;
-  const label = matchLabelOf(searchText);
-  const isWanted = ({ match, row }: Entry): boolean =>
-    (!fleet || match.fleet === fleet) &&
-    (search.length === 0 ||
-      match.matchLabels.includes(label) ||
-      matchesSearch(search, row.server, [
-        match.matchId,
-        match.world,
-        match.fleet,
-        row.state,
-        row.detail,
-        ...match.matchLabels,
-      ]));
-  const rowsOf = (entries: readonly Entry[], time: "startedAt" | "endedAt"): MatchRow[] =>
-    entries
-      .filter(isWanted)
-      .map(({ row }) => row)
-      .sort((a, b) => (b[time] ?? 0) - (a[time] ?? 0));
-  const servers = !phase || phase === "Running" ? cache.servers.in(namespace).filter(isInMatch) : [];
-  const running = rowsOf(servers.map(runningEntry), "startedAt");
-  const ended = rowsOf(phase === "Running" ? [] : endedEntries(cache, namespace), "endedAt").filter(
-    (row) => phase !== "Failed" || row.phase === "Failed",
-  );
+type Period = Pick<HistoryGap, "from" | "to">;
+
+export function matchesView(context: ViewContext): MatchesView {
+  const { cache, query, now } = context;
+  const { namespace, fleet, page } = query;
+  const all = endedEntries(cache, namespace);
+  const rows = findMatches(context, all);
+  const ended = rows.filter(({ endedAt }) => endedAt !== undefined);
+  const { gaps, ...history } = coverageOf(cache, namespace);
+  const selected = gaps.filter((gap) => overlaps(gap, periodOf(query, now)));
+  const fleets = new Set(cache.fleets.in(namespace).map((each) => refOf(each).name));
+  for (const { row } of all) fleets.add(row.fleet);
   const { unchecked } = cache.ends.matches;
   return {
     type: "matches",
+    matches: paginate(rows, page),
+    running: rows.length - ended.length,
+    totals: totalsOf(ended, selected.length > 0 || !!history.missing),
+    hours: hoursOf(all, fleet, history.missing ? [{ to: Infinity }] : gaps, now),
+    history: { ...history, gaps: paginate(selected, 1, MAX_GAPS) },
+    fleets: [...fleets].filter(Boolean).sort().slice(0, MAX_CHOICES),
     unchecked: describeUnchecked(unchecked ? [unchecked] : []),
-    matches: paginate([...running, ...ended], page),
-    running: running.length,
   };
 }
 
-export function matchView({ cache, query }: ViewContext): View {
-  const match = findMatchRow(cache, query);
-  return match
-    ? { type: "match", match }
+/** Those that the search names exactly come first, and then running ones. Each part starts with the newest. */
+export function findMatches({ cache, query, now }: ViewContext, ended: readonly MatchEntry[]): MatchRow[] {
+  const { namespace, fleet, phase, outcome, hour, search } = query;
+  const { from = 0, to } = periodOf(query, now);
+  const listsRunning = (!phase || phase === "Running") && !outcome && hour === undefined;
+  const isWanted = ({ row }: MatchEntry): boolean =>
+    (row.endedAt ?? 0) >= from &&
+    (row.endedAt ?? 0) < to &&
+    (!outcome || (row.outcome ?? "Unknown") === outcome) &&
+    (phase !== "Failed" || row.phase === "Failed");
+  const entries = (listsRunning ? runningEntries(cache, namespace) : [])
+    .concat(phase === "Running" ? [] : ended.filter(isWanted))
+    .filter(({ row }) => !fleet || row.fleet === fleet);
+  return search.filter(entries, ({ index }) => index).map(({ row }) => row);
+}
+
+const periodOf = ({ hour, sinceMs }: ViewQuery, now: number): Period =>
+  hour === undefined ? { from: sinceMs && now - sinceMs, to: Infinity } : { from: hour, to: hour + HOUR_MS };
+
+const overlaps = (a: Period, b: Period): boolean => (a.from ?? 0) < b.to && a.to >= (b.from ?? 0);
+
+function coverageOf(cache: ClusterCache, namespace: string): { gaps: HistoryGap[]; until?: number; missing?: string } {
+  const { gaps, until } = cache.ends.history.coverage(namespace);
+  return {
+    gaps: gaps
+      .map(({ namespace, from, to }) => ({ namespace, from: parseTime(from), to: Date.parse(to) }))
+      .sort((a, b) => b.to - a.to),
+    until: parseTime(until),
+    missing: whyNoHistory(cache) ?? (until ? undefined : "The match history is empty, or turned off"),
+  };
+}
+
+function whyNoHistory({ histories: { informer, error } }: ClusterCache): string | undefined {
+  if (isForbidden(error)) return "You may not list or watch matchhistories";
+  if (isNotFound(error)) return "This cluster keeps no match history";
+  if (informer.synced) return undefined;
+  return error ? `The match history cannot be read (${explain(error)})` : "The match history is still loading";
+}
+
+/** `ended` starts with the newest. */
+function hoursOf(ended: readonly MatchEntry[], fleet: string, gaps: readonly Period[], now: number): Hour[] {
+  const first = (Math.floor(now / HOUR_MS) + 1 - CHARTED_HOURS) * HOUR_MS;
+  const hours = Array.from({ length: CHARTED_HOURS }, (): MatchRow[] => []);
+  for (const { row } of ended) {
+    const index = Math.floor(((row.endedAt ?? 0) - first) / HOUR_MS);
+    if (index < 0) break;
+    // The cluster's clock may be ahead.
+    if (!fleet || row.fleet === fleet) hours[Math.min(index, CHARTED_HOURS - 1)]?.push(row);
+  }
+  if (hours.every(({ length }) => length === 0)) return [];
+  return hours.map((rows, index) => {
+    const start = first + index * HOUR_MS;
+    const hasGap = gaps.some((gap) => overlaps(gap, { from: start, to: start + HOUR_MS }));
+    return { start, outcomes: totalsOf(rows, hasGap).outcomes, hasGap };
+  });
+}
+
+export function matchView({ cache, query, eventsOf }: ViewContext): View {
+  const match = findMatchRow(cache, query, eventsOf);
+  if (match) return { type: "match", match };
+  return isHistoryLoading(cache)
+    ? { type: "loading", message: "" }
     : { type: "missing", message: `This match of game server ${query.name} is no longer known.` };
 }
 
+export const isHistoryLoading = ({ histories: { informer, error } }: ClusterCache): boolean =>
+  !informer.synced && !error;
+
 /** `name` is the server's, and `uid` the match's. */
-export function findMatchRow(cache: ClusterCache, { namespace, name, uid }: Ref): MatchRow | undefined {
+export function findMatchRow(
+  cache: ClusterCache,
+  { namespace, name, uid }: Ref,
+  eventsOf?: (uid: string) => readonly Event[],
+): MatchRow | undefined {
   const server = cache.servers.lister.get(`${namespace}/${name}`);
   const running = server && runningMatchRow(server);
-  return running?.uid === uid ? running : endedEntries(cache, namespace).find(({ row }) => row.uid === uid)?.row;
-}
-
-/** A record has only a label, which may be a digest of the ID. Returns the label if the ID is not known. */
-export const matchIdOfLabel = (cache: ClusterCache, label: string): string =>
-  shorten(
-    cache.ends.matches.all.find(([, { match }]) => matchLabelOf(match.matchId) === label)?.[1].match.matchId ?? label,
-  );
-
-export const runningMatchRow = (server: GameServer): MatchRow | undefined =>
-  isInMatch(server) ? runningEntry(server).row : undefined;
-
-/** Every frame lists all running matches, and few of them change. */
-const runningEntries = new WeakMap<GameServer, Entry>();
-
-const runningEntry = (server: GameServer): Entry =>
-  runningEntries.getOrInsertComputed(server, () => {
-    const match = knownMatch(server);
-    const state = markOf(server, match.matchId).replaced
-      ? "Replaced"
-      : readMatch(server).isLoading
-        ? "Loading"
-        : "Running";
-    return entryOf(match, { state, phase: state === "Loading" ? "Starting" : "Allocated" });
-  });
-
-const endedEntries = (cache: ClusterCache, namespace: string): Entry[] =>
-  cache.ends.endedMatches(namespace).map(({ match, end, summary, hasFailed }) =>
-    entryOf(match, {
-      state: shorten(end.outcome ?? "Ended"),
-      phase: hasFailed ? "Failed" : "Stopping",
-      detail: shorten(summary),
-      endedAt: parseTime(end.endedAt) ?? 0,
-      endedAtExact: end.endedAtExact,
-      stopResult: end.stopResult,
-      canEnd: false,
-    }),
-  );
-
-function entryOf(match: KnownMatch, outcome: Pick<MatchRow, "state" | "phase"> & Partial<MatchRow>): Entry {
-  const { namespace, gameServerName: name, matchUid: uid, fleet, world, run, startedAt } = match;
-  const row = {
-    uid,
-    server: { namespace, name, uid: serverUidOf(uid) },
-    fleet,
-    matchId: shorten(match.matchId),
-    otherIds: Math.max(0, match.matchLabels.length - 1),
-    world: world && shorten(world),
-    run,
-    startedAt,
-    canEnd: !match.sharesOutput,
-    ...outcome,
-  };
-  return { match, row };
+  if (running?.uid === uid) return running;
+  const find = (events?: readonly Event[]) =>
+    cache.ends
+      .matchesOf(serverUidOf(uid), events)
+      .find(({ match }) => match.matchUid === uid && match.namespace === namespace && match.gameServerName === name);
+  // The UID comes from the page, so only a known one may start a watch.
+  const ended = find() && find(eventsOf?.(serverUidOf(uid)));
+  return ended && endedMatchRow(ended);
 }

@@ -30,7 +30,11 @@ export interface DashboardOptions {
   /** The matches that a local cluster remembers, newest first. */
   readonly earlierMatches?: readonly LoggedMatch[];
   /** Yields the last lines of a match. Throws if they are gone, or mixed with those of other matches. */
-  readonly matchLog?: (match: MatchRow, tail: number, signal: AbortSignal) => AsyncIterable<Buffer>;
+  readonly matchLog?: (
+    match: MatchRow,
+    options: { readonly tail: number; readonly follow: boolean },
+    signal: AbortSignal,
+  ) => AsyncIterable<Buffer>;
   readonly onFleetDeleted?: (name: string) => Promise<void>;
 }
 

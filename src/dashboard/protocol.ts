@@ -3,7 +3,7 @@
 import type { Problem } from "#diagnosis/problems/problem.ts";
 import type { AllocationStatus, Cause, FleetRequests } from "#rules/allocation/allocation-status.ts";
 import { type Page, PHASES, type Phase, type Ref } from "./list-protocol.ts";
-import type { MatchesView, MatchRow, MatchView } from "./match-protocol.ts";
+import type { MatchesView, MatchRow, MatchView, RemovedServerView } from "./match-protocol.ts";
 
 export { type Page, PHASES, type Phase, type Problem, type Ref };
 
@@ -17,6 +17,7 @@ export const FAILED_MATCH_FILTER = "FailedMatch";
 export const PAGE_SIZE = 50;
 export const MAX_DIFF_LINES = 400;
 export const MAX_LOG_LINES = 1000;
+export const MAX_CHOICES = 1000;
 
 export interface Sample {
   readonly time: number;
@@ -61,7 +62,9 @@ export interface Ending {
   readonly matchStart?: number;
   /** From the fixed list, such as `Crashed`, or `Unhealthy` if the cause is unknown. */
   readonly reason: string;
+  /** The diagnosis of its end. */
   readonly summary: string;
+  readonly hasFailedStop: boolean;
   /** A message from the cluster. */
   readonly detail?: string;
   readonly exitCode?: number;
@@ -108,6 +111,15 @@ export interface ClusterRow extends Ref {
   readonly lastErrorTime?: number;
 }
 
+/** Of the game's container. */
+export interface Resources {
+  readonly cpuCores?: number;
+  readonly memoryBytes?: number;
+  readonly memoryLimitBytes?: number;
+  /** Only on a server's page. */
+  readonly cpuLimitCores?: number;
+}
+
 export interface ServerRow extends Ref {
   /** For an ended server, the reason. */
   readonly state: string;
@@ -125,6 +137,10 @@ export interface ServerRow extends Ref {
   readonly matchId?: string;
   readonly usage?: Pick<Usage, "name" | "count" | "capacity">;
   readonly matchStart?: number;
+  /** A caller has asked for another server for its match ID. */
+  readonly isReplaced?: boolean;
+  /** Absent without the metrics API. */
+  readonly resources?: Resources;
   readonly drain?: Drain;
   readonly restriction?: Restriction;
   readonly ending?: Ending;
@@ -308,6 +324,8 @@ export interface ServersView {
   /** Servers that ended in the same way share a row, unless the page lists one such group. */
   readonly servers: Page<ServerRow>;
   readonly serverCount: number;
+  /** True if the servers can be sorted by memory and CPU. */
+  readonly hasResources?: boolean;
   /** How many matches the search finds. */
   readonly matchCount: number;
   /** The fleets that match the search. */
@@ -327,6 +345,10 @@ export interface ServerView {
   readonly type: "server";
   readonly server: ServerRow;
   readonly match?: MatchRow;
+  /** The match in which it ended, or after which it failed to stop. */
+  readonly lastMatch?: MatchRow;
+  /** What `why` says of a server whose matches have all been replaced. */
+  readonly replaced?: string;
   /** Only with reuse. */
   readonly run?: number;
   /** Of its match. They have values only if the page asks for them. */
@@ -368,6 +390,7 @@ export type View =
   | MatchView
   | ServersView
   | ServerView
+  | RemovedServerView
   | AllocateView
   | PlaceholderView;
 

@@ -12,6 +12,7 @@ import { servingRevision } from "#rules/fleet/serving.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { EndedServer, EndingGroup } from "./endings.ts";
 import { namesInLabels, namesOf, shortNames } from "./match-names.ts";
+import { isReplaced } from "./match-rows.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
 import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf } from "./summaries.ts";
@@ -22,7 +23,7 @@ export function serverRows(
   { cache, historyOf }: ViewContext,
   notices: ReadonlyMap<string, NodeNotice>,
 ): (server: GameServer) => ServerRow {
-  const eligibilityOf = cache.eligibility();
+  const [eligibilityOf, usageOf] = [cache.eligibility(), cache.usage()];
   const bySet = new Map<string, Pick<ServerRow, "revision" | "role">>();
   const releaseOf = (server: GameServer): Pick<ServerRow, "revision" | "role"> => {
     const key = `${server.metadata.namespace}/${server.metadata.labels?.[GAMESERVERSET_LABEL]}`;
@@ -44,6 +45,8 @@ export function serverRows(
     phase: phaseOf(server, eligibilityOf),
     usage: mainUsageOf(server),
     matchStart: phaseOf(server) === "Allocated" ? readMatch(server).startedAt : undefined,
+    isReplaced: isReplaced(server) || undefined,
+    resources: usageOf?.(server),
     drain: drainOf(server),
     restriction: restrictionOf(server, eligibilityOf),
     nodeNotice: notices.get(server.status?.nodeName ?? ""),
@@ -72,7 +75,7 @@ export function endedRow(ended: EndedServer): ServerRow {
     fleet,
     node,
     state: ending.reason,
-    phase: ending.failed ? "Failed" : "Stopping",
+    phase: ended.hasFailedReason ? "Failed" : "Stopping",
     revision: record?.spec.revision,
     ...(!ending.inMatch && { world: undefined, matchId: undefined }),
     ending,

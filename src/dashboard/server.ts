@@ -24,7 +24,7 @@ import { readMatchLog } from "./match-log.ts";
 import type { Backend, DashboardOptions } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
 import { templateDiff } from "./rollouts.ts";
-import { newestNamed } from "./server-views.ts";
+import { newestNamed } from "./server-page.ts";
 import { parseViewQuery, requireName } from "./view-query.ts";
 import { streamView } from "./view-stream.ts";
 

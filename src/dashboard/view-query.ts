@@ -3,13 +3,15 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Event } from "#api/core/event.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
+import { OUTCOMES } from "#api/endings/end-reason.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isDns1123Subdomain } from "#api/meta/names.ts";
-import type { ObjectMeta } from "#api/meta/object.ts";
 import { badRequest } from "#api/meta/status.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
+import { HOUR_MS } from "./match-protocol.ts";
 import type { Ref } from "./protocol.ts";
+import { Search } from "./search.ts";
 import type { Source } from "./source.ts";
 
 export const VIEWS = [
@@ -35,10 +37,14 @@ export interface ViewQuery {
   readonly fleet: string;
   readonly node: string;
   readonly phase: string;
-  /** Lower-case words that must all occur. */
-  readonly search: readonly string[];
-  /** The search as it was typed. */
-  readonly searchText: string;
+  readonly search: Search;
+  readonly outcome: string;
+  /** Selects the matches that ended in this many milliseconds before now. */
+  readonly sinceMs: number | undefined;
+  /** Selects those that ended in the hour that starts at this time. */
+  readonly hour: number | undefined;
+  /** `memory` or `cpu`. Servers are otherwise sorted by name. */
+  readonly sort: string;
   /** The UID of the running match, or of the ended server, whose parameters are shown with their values. */
   readonly reveal?: string;
   readonly page: number;
@@ -81,6 +87,15 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     throw badRequest(`the search must have at most ${MAX_SEARCH_LENGTH} characters, found ${text("q").length}`);
   const name = (field: string): string =>
     view === "fleet" || view === "match" || view === "server" || text(field) ? requireName(field, text(field)) : "";
+  const choice = (field: string, values: readonly string[]): string => {
+    if (!text(field) || values.includes(text(field))) return text(field);
+    throw badRequest(`${field} must be one of ${values.join(", ")}, found "${text(field)}"`);
+  };
+  const number = (field: string, unit: number): number | undefined => {
+    if (!text(field)) return undefined;
+    if (/^[1-9]\d{0,13}$/.test(text(field))) return Number(text(field)) * unit;
+    throw badRequest(`${field} must be a positive whole number of at most 14 digits, found "${text(field)}"`);
+  };
   return {
     view,
     namespace: name("namespace"),
@@ -89,22 +104,12 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     fleet: text("fleet"),
     node: text("node"),
     phase: text("state"),
-    search: text("q").toLowerCase().split(/\s+/).filter(Boolean),
-    searchText: text("q").trim(),
+    search: new Search(text("q")),
+    outcome: choice("outcome", OUTCOMES),
+    sinceMs: number("hours", HOUR_MS),
+    hour: number("hour", 1),
+    sort: choice("sort", ["memory", "cpu"]),
     reveal: text("reveal"),
     page: Number.parseInt(text("page"), 10) || 1,
   };
-}
-
-/** Searches the name, the labels and `extra`. A word of the form `key=value` needs a label's whole value, but not its key's prefix. */
-export function matchesSearch(
-  words: readonly string[],
-  metadata: Pick<ObjectMeta, "name" | "labels">,
-  extra: readonly (string | undefined)[] = [],
-): boolean {
-  const labels = Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`.toLowerCase());
-  const text = [metadata.name, ...extra].join(" ").toLowerCase();
-  const isIn = (label: string, word: string): boolean =>
-    /.=./.test(word) ? label === word || label.endsWith(`/${word}`) : label.includes(word);
-  return words.every((word) => text.includes(word) || labels.some((label) => isIn(label, word)));
 }

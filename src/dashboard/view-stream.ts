@@ -15,14 +15,14 @@ import { ownClusterName } from "./clusters.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
 import { matchesView, matchView } from "./match-views.ts";
 import type { Backend } from "./options.ts";
-import type { Frame, View } from "./protocol.ts";
-import { endedView, fallbacksOf, serversView, serverView } from "./server-views.ts";
+import { type Frame, MAX_CHOICES, type View } from "./protocol.ts";
+import { serverView } from "./server-page.ts";
+import { endedView, fallbacksOf, serversView } from "./server-views.ts";
 import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 
 const REFRESH_MS = 500;
-const MAX_CHOICES = 1000;
 
 type Selectors = Pick<ListOptions, "namespace" | "fieldSelector" | "labelSelector">;
 

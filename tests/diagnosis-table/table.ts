@@ -1,9 +1,11 @@
 /** Ends of matches and problems of fleets. The API, `status`, `why` and the dashboard must agree on each row. */
+import type { Page } from "playwright-core";
 import { expect } from "vitest";
-import type { MatchesView } from "#dashboard/match-protocol.ts";
-import type { FleetView, OverviewView, ServersView } from "#dashboard/protocol.ts";
+import type { MatchesView, MatchRow, MatchView } from "#dashboard/match-protocol.ts";
+import type { FleetView, OverviewView, ServersView, ServerView } from "#dashboard/protocol.ts";
+import { describeStop } from "#diagnosis/ends/describe-end.ts";
 import { askUdp, type GameAddress } from "#tests/process-harness/ask.ts";
-import { type DashboardProcess, readFrame } from "#tests/process-harness/dashboard.ts";
+import { type DashboardProcess, readFrame, region } from "#tests/process-harness/dashboard.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { failingFleet } from "#tests/process-harness/failing-game.ts";
 import type { CommandResult } from "#tests/process-harness/program.ts";
@@ -13,6 +15,8 @@ export interface Rig {
   readonly stadion: (command: string) => Promise<CommandResult>;
   readonly apply: (manifest: object) => Promise<unknown>;
   readonly dashboard: DashboardProcess;
+  /** Without it, only the data of the pages is checked. */
+  readonly page?: Page | undefined;
   /** What runs Node.js there. */
   readonly container: object;
   readonly pod?: object;
@@ -31,13 +35,15 @@ export interface End {
   /** Whether it counts as a failed match. */
   readonly failed?: true;
   readonly summary: RegExp;
+  /** What is said of its server, if that differs. `false` if the server goes on. */
+  readonly server?: RegExp | false;
 }
 
 const COMPLETED = { outcome: "Completed", endCause: "Completed" };
 
 export const ENDS: readonly End[] = [
   { name: "finished", steps: ["save-on-stop", "shutdown"], ...COMPLETED, stopResult: "Clean", summary: /finished$/ },
-  { name: "ready-again", steps: ["ready"], ...COMPLETED, stopResult: "None", summary: /finished$/ },
+  { name: "ready-again", steps: ["ready"], ...COMPLETED, stopResult: "None", summary: /finished$/, server: false },
   {
     name: "ended",
     steps: ["save-on-stop", "stadion match end ended"],
@@ -45,9 +51,17 @@ export const ENDS: readonly End[] = [
     endCause: "MatchEnded",
     stopResult: "Clean",
     summary: /ended by/,
+    server: /backend shut the server down$/,
   },
   { name: "signalled", steps: ["shutdown"], ...COMPLETED, stopResult: "Unknown", summary: /143.*may not have saved/ },
   { name: "killed", steps: ["hang-on-stop", "shutdown"], ...COMPLETED, stopResult: "Failed", summary: /killed.*137/ },
+  {
+    name: "crashed-later",
+    steps: ["crash-on-stop", "shutdown"],
+    ...COMPLETED,
+    stopResult: "Failed",
+    summary: /may have crashed/,
+  },
   {
     name: "crashed",
     steps: ["exit"],
@@ -116,7 +130,8 @@ export async function play(rig: Rig, { name, spec, flags = "", steps }: End): Pr
 
 const retry = <T>(check: () => Promise<T>): Promise<T> => eventually(check, { every: 500, within: 60_000 });
 
-export async function checkEnd(rig: Rig, { name, outcome, endCause, stopResult, failed, summary }: End): Promise<void> {
+export async function checkEnd(rig: Rig, row: End): Promise<void> {
+  const { name, outcome, endCause, stopResult, failed, summary } = row;
   const end = { outcome, endCause, ...(stopResult && { stopResult }) };
   const { endedAt, endedAtExact } = await retry(async () => {
     const match = await jsonOf(rig, `match get ${name}`);
@@ -127,8 +142,8 @@ export async function checkEnd(rig: Rig, { name, outcome, endCause, stopResult, 
   await retry(async () => {
     const { matches } = await viewOf<MatchesView>(rig, `view=matches&fleet=${name}`);
     const shownTime = { ...time, ...(endedAtExact && { endedAt: Date.parse(endedAt) }) };
-    const row = { state: outcome, detail: expect.stringMatching(summary), ...shownTime };
-    expect(matches.items, "the dashboard").toMatchObject([row]);
+    const shown = { state: outcome, detail: expect.stringMatching(summary), ...shownTime };
+    expect(matches.items, "the dashboard").toMatchObject([shown]);
   });
   await retry(async () => {
     const explained = await jsonOf(rig, `why --match-id ${name}`);
@@ -148,6 +163,33 @@ export async function checkEnd(rig: Rig, { name, outcome, endCause, stopResult, 
       Object.fromEntries(Object.keys(counts).map((key) => [key, failed ? 1 : 0])),
     );
   });
+  await retry(() => checkPages(rig, row));
+}
+
+/** The pages of the match and of its server have the very words of `why`, and the same outcome and stop. */
+async function checkPages(rig: Rig, { name, outcome, summary, server = summary }: End): Promise<void> {
+  const why = await jsonOf(rig, `why --match-id ${name}`);
+  const stop = describeStop(why);
+  const names = `namespace=default&name=${why.gameServerName}`;
+  const matchQuery = `${names}&uid=${encodeURIComponent(why.matchUid)}`;
+  const { match } = await viewOf<MatchView>(rig, `view=match&${matchQuery}`);
+  expect([match.detail, match.outcome, match.stop], "the match's page").toEqual([why.summary, outcome, stop]);
+  await checkText(rig, `match?${matchQuery}`, why.summary, match);
+  if (!server) return;
+  const ofServer = await jsonOf(rig, `why gameserver/${why.gameServerName}`);
+  expect(ofServer.summary, "why, for the server").toMatch(server);
+  const serverQuery = `${names}&uid=${match.server.uid}`;
+  const page = await viewOf<ServerView>(rig, `view=server&${serverQuery}`);
+  expect([page.server.ending?.summary, page.lastMatch], "the server's page").toEqual([ofServer.summary, match]);
+  await checkText(rig, `server?${serverQuery}`, ofServer.summary, match);
+}
+
+async function checkText({ page, dashboard }: Rig, route: string, summary: string, match: MatchRow): Promise<void> {
+  if (!page) return;
+  await page.goto(`${dashboard.url}#/${route}`);
+  expect(await page.locator(".diagnosis").textContent(), route).toBe(summary);
+  const fact = (name: string) => region(page, "Details").locator(`dt:text-is("${name}") + dd`).allTextContents();
+  expect([await fact("Outcome"), await fact("Stop")], route).toEqual([[match.outcome], match.stop ? [match.stop] : []]);
 }
 
 export interface Problem {

@@ -79,3 +79,5 @@ export const memoryLimitOf = (container: Container | undefined): number | undefi
   numberOf(container?.resources?.limits?.memory) || undefined;
 
 export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
+
+export const millicores = (cores: number): string => `${Math.round(cores * 1000)}m`;

@@ -58,9 +58,9 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
     agent: kubernetes ? undefined : session.agent,
     dataDir,
     earlierMatches: kubernetes ? [] : await session.agent.matches().catch(() => []),
-    matchLog: ({ server: { namespace, name }, uid, matchId, state }, tail, signal) => {
+    matchLog: ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
       const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
-      return matchLog(session, connection, match, { tail }, signal);
+      return matchLog(session, connection, match, options, signal);
     },
     onFleetDeleted: kubernetes ? undefined : (name) => forgetRunImages(client, name),
   }).catch((cause: NodeJS.ErrnoException) => {

@@ -1,16 +1,15 @@
 import { Argument, type Command, Option } from "commander";
-import { FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
-import { gameContainer } from "#api/agones/gameserver/containers.ts";
+import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { mebibytes, memoryLimitOf, numberOf, POD_METRICS, type PodMetrics } from "#api/core/usage.ts";
+import { mebibytes, millicores, POD_METRICS } from "#api/core/usage.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { objectKey } from "#api/meta/object.ts";
 import { order } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound, isUnavailable } from "#api/meta/status.ts";
 import { namesOf } from "#dashboard/match-names.ts";
 import { listAll } from "#kube/list-all.ts";
 import { StadionError } from "#operations/errors.ts";
+import { readUsage, type ServerUsage, weightOf } from "#operations/server-usage.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, labelName, readableBy } from "../arguments.ts";
@@ -55,7 +54,7 @@ const size = (bytes: number | undefined) => (bytes === undefined ? undefined : m
 
 const USAGE_COLUMNS: Columns<Row> = {
   PLAYERS: ({ players }) => players,
-  CPU: ({ cpuCores }) => (cpuCores === undefined ? undefined : `${Math.round(cpuCores * 1000)}m`),
+  CPU: ({ cpuCores }) => (cpuCores === undefined ? undefined : millicores(cpuCores)),
   MEMORY: ({ memoryBytes }) => size(memoryBytes),
 };
 
@@ -110,14 +109,13 @@ async function top(session: Session, kind: string, options: TopOptions): Promise
   await using connection = session.connect();
   const { client } = connection;
   const namespace = options.allNamespaces ? undefined : options.namespace;
-  const [servers, metrics] = await Promise.all([
+  const [servers, usageOf] = await Promise.all([
     listAll(client, GAMESERVERS, { namespace, labelSelector: options.fleet && `${FLEET_LABEL}=${options.fleet}` }),
-    client.list(POD_METRICS, { namespace, labelSelector: GAMESERVER_LABEL }).catch((error: unknown) => {
+    readUsage(client, namespace).catch((error: unknown) => {
       throw explained(error, session);
     }),
   ]);
-  const byPod = new Map<string, PodMetrics>(metrics.items.map((each) => [objectKey(each), each]));
-  const rows = servers.items.map((server) => rowOf(server, byPod.get(objectKey(server))));
+  const rows = servers.items.map((server) => rowOf(server, usageOf(server)));
   if (FLEET_KINDS.includes(kind)) await print(session, totalsOf(rows), FLEET_COLUMNS, options);
   else await print(session, rows, SERVER_COLUMNS, options);
 }
@@ -136,9 +134,8 @@ function explained(cause: unknown, { kubernetes }: Session): unknown {
   );
 }
 
-function rowOf(server: GameServer, metrics: PodMetrics | undefined): ServerRow {
+function rowOf(server: GameServer, usage: ServerUsage): ServerRow {
   const { namespace = "", name = "", labels } = server.metadata;
-  const usage = metrics?.containers.find((each) => each.name === server.spec.container)?.usage;
   const players = playerCount(server);
   return {
     namespace,
@@ -148,9 +145,7 @@ function rowOf(server: GameServer, metrics: PodMetrics | undefined): ServerRow {
     inMatch: isInMatch(server),
     matchId: namesOf(server).matchId,
     players: players === undefined ? undefined : Number(players),
-    cpuCores: numberOf(usage?.cpu),
-    memoryBytes: numberOf(usage?.memory),
-    memoryLimitBytes: memoryLimitOf(gameContainer(server.spec)),
+    ...usage,
   };
 }
 
@@ -181,9 +176,8 @@ async function print<T extends Row>(
   own: Columns<T>,
   { sortBy, output, allNamespaces, namespace }: TopOptions,
 ): Promise<void> {
-  const weightOf = (row: T): number => ({ memory: row.memoryBytes, cpu: row.cpuCores, name: 0 })[sortBy] ?? -1;
   const items = rows.toSorted(
-    (a, b) => weightOf(b) - weightOf(a) || order(a.namespace, b.namespace) || order(a.name, b.name),
+    (a, b) => weightOf(b, sortBy) - weightOf(a, sortBy) || order(a.namespace, b.namespace) || order(a.name, b.name),
   );
   if (output !== "table") return terminal.out(await formatted({ items } as unknown as JsonValue, output));
   if (items.length === 0)

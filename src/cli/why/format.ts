@@ -6,6 +6,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
 import type { MatchEnd } from "#diagnosis/ends/decide-match-end.ts";
+import { describeStop } from "#diagnosis/ends/describe-end.ts";
 import type { ServerExplanation } from "#diagnosis/explain/explain.ts";
 import type { FleetExplanation } from "#diagnosis/explain/explain-fleet.ts";
 import type { MatchExplanation } from "#diagnosis/explain/explain-match.ts";
@@ -150,13 +151,13 @@ function matchLines(match: MatchExplanation): string[] {
 }
 
 function endFacts(end: MatchEnd, startedAt = ""): Record<string, string | undefined> {
-  const { endedAt = "", endedAtExact, outcome, stopResult, stopFailure } = end;
+  const { endedAt = "", endedAtExact, outcome } = end;
   const seconds = Math.round((Date.parse(endedAt) - Date.parse(startedAt)) / 1000);
   const duration = seconds >= 0 ? `, after ${formatDuration(seconds * 1000)}` : "";
   return {
     Ended: endedAt && (endedAtExact ? second(endedAt) + duration : `noticed at ${second(endedAt)}`),
     Outcome: outcome,
-    Stop: stopResult === "None" ? undefined : stopFailure ? `${stopResult} (${stopFailure})` : stopResult,
+    Stop: describeStop(end),
   };
 }
 

@@ -13,6 +13,7 @@ import { FleetsPage } from "./pages/fleets.tsx";
 import { MatchPage } from "./pages/match.tsx";
 import { MatchesPage } from "./pages/matches.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
+import { RemovedServerPage } from "./pages/removed-server.tsx";
 import { ServerPage } from "./pages/server.tsx";
 import { ServersPage } from "./pages/servers.tsx";
 import { type Route, useRoute } from "./route.ts";
@@ -96,6 +97,8 @@ function Page({ route, frame }: { route: Route; frame: Frame }): VNode {
       return <ServersPage view={view} frame={frame} route={route} />;
     case "server":
       return <ServerPage key={view.server.uid} view={view} frame={frame} route={route} />;
+    case "removed-server":
+      return <RemovedServerPage view={view} frame={frame} route={route} />;
     case "allocate":
       return <AllocatePage view={view} frame={frame} route={route} />;
     case "loading":

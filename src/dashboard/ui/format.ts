@@ -6,6 +6,11 @@ export const formatTime: (time: number) => string = new Intl.DateTimeFormat("en"
   hourCycle: "h23",
 }).format;
 
+export const formatMinute: (time: number) => string = new Intl.DateTimeFormat("en", {
+  timeStyle: "short",
+  hourCycle: "h23",
+}).format;
+
 export const formatDateTime: (time: number) => string = new Intl.DateTimeFormat("en", {
   dateStyle: "medium",
   timeStyle: "medium",

@@ -48,8 +48,9 @@ function summaryOf({ reason, inMatch, lastState, signal, output }: Cause): strin
   return reason === "Unhealthy" ? "The server became Unhealthy" : reason;
 }
 
-/** Without the exit code. */
-export const summarize = (cause: Cause): string => summaryOf(cause) + describeFailedStop(cause.stopFailure);
+/** Undefined if the game did not stop after the match. */
+export const describeStop = ({ stopResult, stopFailure }: MatchEnd): string | undefined =>
+  stopResult === "None" ? undefined : stopFailure ? `${stopResult} (${stopFailure})` : stopResult;
 
 function exitClause({ exitCode, signal, stopExitCode }: Cause): string {
   const [code, name] = stopExitCode ? [stopExitCode, signalOf({ exitCode: stopExitCode })] : [exitCode, signal];

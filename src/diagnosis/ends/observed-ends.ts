@@ -1,18 +1,25 @@
 /** The ended servers and matches of a cluster that is being watched. A record wins over what the watch has shown. */
 import { WORLD_LABEL } from "#api/agones/constants.ts";
+import type { Event } from "#api/core/event.ts";
+import type { MatchHistory } from "#api/endings/history.ts";
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
+import { parseTime } from "#api/meta/time.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
-import { MATCH_LABEL } from "#rules/match/names.ts";
+import { MATCH_LABEL, matchLabelOf } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { decideMatchEnd, hasMatchFailed, type MatchEnd } from "./decide-match-end.ts";
-import { describeMatchEnd, knownReason } from "./describe-end.ts";
+import { explainHiddenEnd } from "../explain/hidden-end.ts";
+import { decideMatchEnd, hasMatchFailed, type MatchEnd, timeText } from "./decide-match-end.ts";
+import { type Cause, causeOfMatch, describeCause, describeMatchEnd, knownReason } from "./describe-end.ts";
+import { type HistoryEntry, ObservedHistory } from "./observed-history.ts";
 import { type KnownMatch, matchKey, type ObservedMatch, ObservedMatches } from "./observed-matches.ts";
-import { type Informers, type ObservedServer, ObservedServers, rankOf } from "./observed-servers.ts";
+import { hasServerFailed, type Informers, type ObservedServer, ObservedServers, rankOf } from "./observed-servers.ts";
 
 export interface ServerEnd {
   readonly namespace: string;
   readonly ending: Ending;
+  /** As `why` words it. */
+  readonly summary: string;
   /** The end of the match in which it ended. */
   readonly match: MatchEnd | undefined;
   readonly isFailedMatch: boolean;
@@ -23,25 +30,38 @@ export interface ServerEnd {
 export interface EndedMatch {
   readonly match: KnownMatch;
   readonly end: MatchEnd;
+  /** As `why` words it. */
   readonly summary: string;
   readonly hasFailed: boolean;
 }
 
-const startOf = ({ matchStartedAt = "" }: Ending): number | undefined => Date.parse(matchStartedAt) || undefined;
+type Sources = Informers & {
+  readonly records: Informer<GameServerRecord>;
+  readonly histories: Informer<MatchHistory>;
+};
+type Trace = Pick<ObservedMatch, "match" | "answer">;
+
+const startOf = ({ matchStartedAt }: Ending): number | undefined => parseTime(matchStartedAt);
 const keyOf = (ending: Ending): string => matchKey(ending.gameServerUID, startOf(ending));
+
+/** A server's ending is only about its last match. A reused server's failed stop is recorded after that match. */
+export const isEndingOf = ({ matchUid, startedAt }: KnownMatch, ending: Ending): boolean =>
+  ending.inMatch ? keyOf(ending) === matchKey(serverUidOf(matchUid), startedAt) : ending.matchUid === matchUid;
+
+/** Only a watch sees the exit after a normal end, so `why` would not show it. */
+const shownEnding = ({ ending, record }: Pick<ServerEnd, "ending" | "record">): Ending =>
+  record?.spec ?? (hasServerFailed(ending) ? ending : { ...ending, exitCode: undefined, signal: undefined });
 
 export class ObservedEnds {
   readonly servers: ObservedServers;
   readonly matches: ObservedMatches = new ObservedMatches();
+  readonly history: ObservedHistory;
   readonly #records: Informer<GameServerRecord>["lister"];
 
-  constructor(
-    informers: Informers & { readonly records: Informer<GameServerRecord> },
-    clock: Clock,
-    signal: AbortSignal,
-  ) {
+  constructor(informers: Sources, clock: Clock, signal: AbortSignal) {
     informers.records.addIndex("uid", ({ spec }) => [spec.gameServerUID]);
     this.#records = informers.records.lister;
+    this.history = new ObservedHistory(informers.histories);
     this.servers = new ObservedServers(informers, clock, signal);
     informers.gameServers.addHandler({
       update: (server, old) => this.matches.observe(old, server, clock.now()),
@@ -49,21 +69,28 @@ export class ObservedEnds {
     });
   }
 
-  /** Undefined if the server is still running, or unknown. */
-  serverEnd(uid: string): ServerEnd | undefined {
+  /** Undefined if the server is still running, or unknown. Its `events` can make the summary more exact. */
+  serverEnd(uid: string, events: readonly Event[] = []): ServerEnd | undefined {
     const observed = this.servers.get(uid);
     const seen = observed && this.servers.reportOf(observed);
     const [record] = this.#records.byIndex("uid", uid);
     const { exitCode, signal, output } = seen?.ending ?? {};
     const known = record ? { exitCode, signal, output, ...record.spec } : seen?.ending;
     if (!known) return undefined;
-    const { answer, match: own } = (known.inMatch && this.matches.get(keyOf(known))) || {};
+    const own = known.inMatch ? this.matches.get(keyOf(known)) : undefined;
+    const { matchUid = uid, matchStartedAt: startedAt, wrapperVerdict } = known;
+    const answer = known.inMatch ? this.#answerOf({ matchUid, startedAt: startOf(known) }, own?.answer) : undefined;
     // The match service may have seen what this watch has missed.
     const reason = !record && answer?.outcome && (knownReason(answer.endReason) ?? knownReason(answer.endCause));
     const ending = reason ? { ...known, reason, stopFailure: answer.stopFailure || known.stopFailure } : known;
-    const match = ending.inMatch ? decideMatchEnd({ answer, ending, seen: own?.end }) : undefined;
+    const match = ending.inMatch ? decideMatchEnd({ answer, ending, seen: own?.match.end }) : undefined;
+    const cause: Cause = record?.spec ?? { ...shownEnding({ ending, record }), stopExitCode: match?.stopExitCode };
+    const notes = !record && ending.reason === "Completed" ? events : [];
+    const hidden = explainHiddenEnd(cause, { startedAt, endedAt: match?.endedAt, wrapperVerdict }, notes);
+    const summary = hidden?.summary ?? describeCause(cause);
     const namespace = record?.metadata.namespace ?? seen?.namespace ?? "";
-    return { namespace, ending, match, isFailedMatch: !!match && hasMatchFailed(match, ending), observed, record };
+    const isFailedMatch = !!match && hasMatchFailed(match, ending);
+    return { namespace, ending, summary, match, isFailedMatch, observed, record };
   }
 
   /** Of a namespace, or of all: failures during a match, then other failures, then the rest, each newest first. */
@@ -78,23 +105,77 @@ export class ObservedEnds {
       .sort(({ ending: a }, { ending: b }) => rankOf(a) - rankOf(b) || Date.parse(b.endedAt) - Date.parse(a.endedAt));
   }
 
+  /** Those that a record or the watch shows. The history has older ones. */
   endedMatches(namespace: string): EndedMatch[] {
-    const recorded = this.#records.list().filter(({ spec }) => spec.inMatch);
-    const distinct = new Map<string, Pick<ObservedMatch, "match" | "answer">>([
+    return this.#traces(this.#records.list())
+      .filter(({ match }) => !namespace || match.namespace === namespace)
+      .map((trace) => this.#ended(trace, []));
+  }
+
+  /** All known ends on one server, newest first. Its `events` can make the summaries more exact. */
+  matchesOf(uid: string, events: readonly Event[] = []): EndedMatch[] {
+    const recent = this.#traces(this.#records.byIndex("uid", uid)).filter(
+      ({ match }) => serverUidOf(match.matchUid) === uid,
+    );
+    const older = this.history.ofServer(uid).filter((entry) => !recent.some(({ match }) => isEntryOf(match, entry)));
+    return [...recent, ...older.map((entry) => ({ match: storedMatch(entry), answer: entry }))]
+      .map((trace) => this.#ended(trace, events))
+      .sort((a, b) => (parseTime(b.end.endedAt) ?? 0) - (parseTime(a.end.endedAt) ?? 0));
+  }
+
+  #traces(records: readonly GameServerRecord[]): Trace[] {
+    const recorded = records.filter(({ spec }) => spec.inMatch);
+    const distinct = new Map<string, Trace>([
       ...recorded.map((record) => [keyOf(record.spec), { match: recordedMatch(record) }] as const),
       ...this.matches.all,
     ]);
-    return [...distinct].flatMap(([key, { match, answer }]) => {
-      if (namespace && match.namespace !== namespace) return [];
-      const last = this.serverEnd(serverUidOf(match.matchUid))?.ending;
-      // A server's ending is only about its last match. A reused server's failed stop is recorded after that match.
-      const ending = last && (last.inMatch ? keyOf(last) === key : last.matchUid === match.matchUid) ? last : undefined;
-      const end = decideMatchEnd({ answer, ending, seen: match.end });
-      // Only a watch sees the exit after a normal end, so `why` would not show it.
-      const shown = end.outcome !== "Failed" && ending?.exitCode === 0 ? { ...ending, exitCode: undefined } : ending;
-      return { match, end, summary: describeMatchEnd(end, shown), hasFailed: hasMatchFailed(end, ending) };
-    });
+    return [...distinct.values()];
   }
+
+  /** The history stands in for the match service, as it does for `why`. */
+  #answerOf(match: MatchName, answer: MatchEnd | undefined): MatchEnd | undefined {
+    if (answer && answer.outcome !== "Unknown") return answer;
+    const stored = this.history.ofServer(serverUidOf(match.matchUid)).find((entry) => isEntryOf(match, entry));
+    return stored && (!answer || stored.outcome !== "Unknown") ? stored : answer;
+  }
+
+  #ended({ match, answer }: Trace, events: readonly Event[]): EndedMatch {
+    const last = this.serverEnd(serverUidOf(match.matchUid));
+    const own = last && isEndingOf(match, last.ending) ? last : undefined;
+    return endedMatch(match, this.#answerOf(match, answer), own, events);
+  }
+}
+
+type MatchName = Pick<KnownMatch, "matchUid" | "startedAt">;
+
+/** Takes an entry of the match's server. The records of earlier releases have no match UID. */
+const isEntryOf = ({ matchUid, startedAt }: MatchName, entry: HistoryEntry): boolean =>
+  entry.matchUid === matchUid || (startedAt !== undefined && parseTime(entry.startedAt) === startedAt);
+
+function endedMatch(
+  match: KnownMatch,
+  answer: MatchEnd | undefined,
+  server?: ServerEnd,
+  events: readonly Event[] = [],
+): EndedMatch {
+  const { ending, record } = server ?? {};
+  const end = decideMatchEnd({ answer, ending, seen: match.end });
+  const shown = server && shownEnding(server);
+  const wrapperVerdict = match.end?.wrapperVerdict ?? ending?.wrapperVerdict;
+  const times = { startedAt: timeText(match.startedAt), endedAt: end.endedAt };
+  const notes = !record && end.endReason === "Completed" ? events : [];
+  const hidden = explainHiddenEnd(causeOfMatch(end, shown), { ...times, wrapperVerdict }, notes);
+  const summary = hidden?.summary ?? describeMatchEnd(end, shown);
+  return { match, end, summary, hasFailed: hasMatchFailed(end, ending) };
+}
+
+/** A match of which only the history knows. */
+export const pastMatch = (entry: HistoryEntry): EndedMatch => endedMatch(storedMatch(entry), entry);
+
+function storedMatch({ namespace, gameServerName, fleet, matchUid, matchId, startedAt }: HistoryEntry): KnownMatch {
+  const matchLabels = matchId ? [matchLabelOf(matchId)] : [];
+  const names = { namespace, gameServerName, fleet, matchUid, matchId, matchLabels };
+  return { ...names, sharesOutput: false, startedAt: parseTime(startedAt) };
 }
 
 /** A record has only labels, which hold a digest in place of a name that is no label value. */
@@ -108,6 +189,8 @@ function recordedMatch({ metadata: { namespace = "" }, spec }: GameServerRecord)
     matchId,
     matchLabels: [matchId],
     world,
+    labels: spec.labels,
+    nodeName: spec.nodeName,
     run: spec.run,
     sharesOutput: !spec.onlyMatch,
     startedAt: startOf(spec),

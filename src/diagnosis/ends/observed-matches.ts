@@ -21,7 +21,12 @@ const REFUSED_MS = 60_000;
 /** How often the service may say that a match is still open, which it does forever if another allocator has moved the match's start. */
 const MAX_OPEN_ANSWERS = 60;
 
-export type KnownMatch = LoggedMatch & { readonly world?: string | undefined };
+export interface KnownMatch extends LoggedMatch {
+  readonly world?: string | undefined;
+  /** Of its server, during the match. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly nodeName?: string | undefined;
+}
 
 export interface ObservedMatch {
   readonly match: KnownMatch;
@@ -32,6 +37,8 @@ export interface ObservedMatch {
 export const knownMatch = (server: GameServer): KnownMatch => ({
   ...describeMatch(server),
   world: readMatch(server).world,
+  labels: server.metadata.labels,
+  nodeName: server.status?.nodeName,
 });
 
 /** Unlike a match's UID, this can be taken from the records of every release. */

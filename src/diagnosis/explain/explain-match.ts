@@ -10,10 +10,10 @@ import { type FoundMatch, serverOf } from "../ends/find-match.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { describeDrain, type Explanation } from "./explain.ts";
+import { explainHiddenEnd } from "./hidden-end.ts";
 import { keptFilesOfMatch } from "./kept-files.ts";
-import { explainedBy, explainLimit } from "./players.ts";
+import { explainedBy } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
-import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
 import { serverEvents, warningsOfMatch } from "./warnings.ts";
 
 export interface MatchExplanation extends Explanation, FoundMatch {
@@ -27,7 +27,7 @@ export interface MatchExplanation extends Explanation, FoundMatch {
 export type MatchOutput = Pick<MatchExplanation, "hasLog" | "output" | "logProblem">;
 
 export async function explainMatch(source: Source, match: FoundMatch, log: MatchOutput): Promise<MatchExplanation> {
-  const { namespace, matchId, state, ending, startedAt = "", endedAt = "" } = match;
+  const { namespace, matchId, state, ending, startedAt = "" } = match;
   const server = await serverOf(source.client, match);
   const host = server && isLatestMatch(server, match.matchUid) ? server : undefined;
   const cause = state === "Ended" ? causeOfMatch(match, ending) : undefined;
@@ -48,12 +48,11 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     ...remedy,
     replaced: host && describeReplaced([host]),
     advice: remedy && (remedy.badNodes || ending?.reason === cause?.reason) ? remedy.advice : cause && adviceFor(cause),
-    ...(allSeatsExpired(events, Date.parse(startedAt), Date.parse(endedAt)) && UNPLAYED),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
     files: await keptFilesOfMatch(source, match),
   };
-  return explainedBy(found, cause && explainLimit(cause, wrapperVerdict));
+  return explainedBy(found, explainHiddenEnd(cause, match, events));
 }
 
 /** Empty unless the match was completed without a record, which would say more. */

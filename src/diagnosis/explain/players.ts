@@ -12,7 +12,7 @@ import type { Remedy } from "./remedy.ts";
 const SILENT_ADVICE =
   "Look for a hang in the game's output. If it was only busy, as with a map change or a save, raise --max-silent-seconds.";
 
-interface Limit {
+export interface Limit {
   readonly summary: string;
   readonly advice: string | undefined;
 }

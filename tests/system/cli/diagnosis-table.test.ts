@@ -3,8 +3,9 @@
  * @module-tag slow
  * @module-tag full
  */
+import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import type { MatchesView } from "#dashboard/match-protocol.ts";
+import type { MatchesView, MatchLog } from "#dashboard/match-protocol.ts";
 import type { FleetView } from "#dashboard/protocol.ts";
 import {
   allocate,
@@ -20,6 +21,7 @@ import {
   viewOf,
 } from "#tests/diagnosis-table/table.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
+import { hasChromium, startChromium } from "#tests/process-harness/chromium.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { askDashboard, runDashboard } from "#tests/process-harness/dashboard.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -28,17 +30,20 @@ vi.setConfig({ testTimeout: 120_000 });
 
 const cluster = useCluster("--no-quick-start");
 let rig: Rig;
+let browser: Browser | undefined;
 
 beforeAll(async () => {
   await cluster.stadion(["images", "add", "failing", "--", process.execPath]);
+  browser = hasChromium ? await startChromium() : undefined;
   rig = {
+    page: await browser?.newPage(),
     stadion: (command) => cluster.tryStadion(command),
     apply: (manifest) => cluster.stadion("apply -f -", { input: JSON.stringify(manifest) }),
     dashboard: await runDashboard("--data-dir", cluster.dataDir),
     container: { image: "failing" },
   };
 });
-afterAll(() => rig.dashboard[Symbol.asyncDispose]());
+afterAll(() => Promise.all([browser?.close(), rig.dashboard[Symbol.asyncDispose]()]));
 
 const remove = (fleet: string) => cluster.stadion(`delete fleet ${fleet}`);
 
@@ -67,22 +72,55 @@ test.each(ENDS)("the end $name", async (end) => {
   await remove(end.name);
 });
 
+test("the end of a match that the wrapper finds empty", async () => {
+  const game = "trap 'exit 0' TERM; echo up; while :; do sleep 0.2; done";
+  const flags = ["--ready-on-log=up", "--players-command=echo 0", "--max-empty-seconds=10"];
+  await cluster.stadion(["run", "--name=empty", ...flags, "--", "sh", "-c", game]);
+  await allocate(rig, "empty", " --match-id empty");
+  const summary = /no players for 10 seconds/;
+  await checkEnd(rig, { name: "empty", steps: [], outcome: "Completed", endCause: "Completed", summary });
+  await remove("empty");
+});
+
 test.each(PROBLEMS)("the problem $name", async (problem) => {
   await problem.arrange(rig);
   await checkProblem(rig, problem);
   await remove(problem.name);
 });
 
+async function logsOf(fleet: string, ...states: string[]): Promise<MatchLog[]> {
+  const { items } = (await viewOf<MatchesView>(rig, `view=matches&fleet=${fleet}`)).matches;
+  expect(items.map(({ state }) => state)).toEqual(states);
+  const answers = items.map(({ server, uid }) => askDashboard(rig.dashboard, "/api/match-log", { ...server, uid }));
+  return Promise.all(answers.map(async (answer) => (await (await answer).json()) as MatchLog));
+}
+
 test("an ended match without an ID has its log in the dashboard", async () => {
   await applyFleet(rig, "nameless");
   await askUdp(await allocate(rig, "nameless", ""), "shutdown");
-  await eventually(async () => {
-    const [match] = (await viewOf<MatchesView>(rig, "view=matches&fleet=nameless")).matches.items;
-    expect(match?.state).toBe("Completed");
-    const log = await askDashboard(rig.dashboard, "/api/match-log", { ...match?.server, uid: match?.uid });
-    expect(await log.json()).toMatchObject({ text: expect.stringContaining("about to shutdown") });
-  });
+  await eventually(async () =>
+    expect(await logsOf("nameless", "Completed")).toEqual([{ text: expect.stringContaining("about to shutdown") }]),
+  );
   await remove("nameless");
+});
+
+test.each([
+  ["reused", { reuse: { maxMatches: 10 } }, "shutdown", expect.stringMatching(/^[^\n]*\nabout to exit[^\n]*$/)],
+  ["same-process", {}, "ready", ""],
+])("a match without an ID never gets the lines of another match on a %s server", async (name, spec, end, last) => {
+  await applyFleet(rig, name, spec);
+  const first = await allocate(rig, name, "");
+  for (const step of ["save-on-stop", end]) await askUdp(first, step);
+  const next = await allocate(rig, name, "");
+  expect(next.server).toBe(first.server);
+  await askUdp(next, "exit");
+  await eventually(async () =>
+    expect(await logsOf(name, "Failed", "Completed")).toMatchObject([
+      { text: last },
+      { text: "", problem: expect.stringContaining("it has no ID") },
+    ]),
+  );
+  await remove(name);
 });
 
 test("a drain is the cause everywhere, and its refusal is never blamed on the buffer", async () => {

@@ -94,5 +94,5 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   await link(page, "Servers").click();
   await page.getByRole("searchbox").fill(ID);
   await link(page, "The search also finds 1 match").click();
-  await shows(main, "0 running · 1 ended");
+  await shows(main, "0 running · At least 1 ended");
 });

@@ -101,6 +101,8 @@ export interface Column<Row> {
   readonly class?: "number" | "fill" | "wrap" | "wide";
   /** Left out on a phone, as is any cell without a value. */
   readonly minor?: boolean;
+  /** Makes the heading a link that sorts by this column, largest first. */
+  readonly sort?: { readonly href: string; readonly isActive: boolean };
   readonly cell: (row: Row) => ComponentChildren;
 }
 
@@ -118,9 +120,9 @@ export function Table<Row extends { readonly uid: string }>({ label, rows, colum
       <table>
         <thead>
           <tr>
-            {shown.map((column) => (
-              <th key={column.title} class={column.class}>
-                {column.title}
+            {shown.map(({ title, sort, class: style }) => (
+              <th key={title} class={style} aria-sort={sort?.isActive ? "descending" : undefined}>
+                {sort ? <a href={sort.href}>{title}</a> : title}
               </th>
             ))}
           </tr>

@@ -3,8 +3,9 @@ import type { VNode } from "preact";
 import { type Ending, FAILED_MATCH_FILTER, type Page, type ServerRow } from "../../protocol.ts";
 import { formatDuration, formatNumber } from "../format.ts";
 import { href, serverHref } from "../route.ts";
-import { Card, When } from "./basics.tsx";
+import { Badge, Card, When } from "./basics.tsx";
 import { Icon } from "./icon.tsx";
+import { StateBadge } from "./status.tsx";
 
 export function describeExit({ exitCode, signal }: Ending): string | undefined {
   if (exitCode === undefined) return undefined;
@@ -21,6 +22,16 @@ export const EndTime = ({ time, isExact }: { time: number; isExact: boolean | un
   <>
     {!isExact && <span class="muted">noticed </span>}
     <When time={time} />
+  </>
+);
+
+export const FailedStop = (): VNode => <Badge tone="warning">Stop failed</Badge>;
+
+export const ServerBadges = ({ server }: { server: ServerRow }): VNode => (
+  <>
+    <StateBadge server={server} />
+    {server.isReplaced && <Badge tone="warning">Replaced</Badge>}
+    {server.ending?.hasFailedStop && <FailedStop />}
   </>
 );
 
@@ -62,7 +73,6 @@ export function FailedMatches({ servers: { items, total }, namespace, fleet }: F
                       {ending.isExact &&
                         ending.matchStart !== undefined &&
                         ` · ${describeMatch(ending)} into the match`}
-                      {ending.exitCode !== undefined && ` · exit code ${describeExit(ending)}`}
                     </span>
                   </div>
                   <LastLine ending={ending} />

@@ -1,8 +1,10 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
+import { namespaceFlag } from "#api/meta/wording.ts";
 import { MAX_LOG_LINES, type ServerView } from "../../protocol.ts";
 import { type ApiError, follow } from "../api.ts";
+import { plural } from "../format.ts";
 import { queryString } from "../route.ts";
 import { CopyButton, Scroller } from "./basics.tsx";
 
@@ -11,7 +13,8 @@ const REPAINT_MS = 200;
 const REMOVED = "The server has ended, and the cluster no longer has its log.";
 
 /** Follows a container's log. What was received stays on the page after the server has ended. */
-export function Logs({ view: { server, containers, mayHaveKeptLog, lastOutput } }: { view: ServerView }): VNode {
+export function Logs({ view, commandPrefix }: { view: ServerView; commandPrefix: string }): VNode {
+  const { server, containers, mayHaveKeptLog, lastOutput } = view;
   const [container, setContainer] = useState(containers[0]);
   const [text, setText] = useState("");
   const [paused, setPaused] = useState<string>();
@@ -45,12 +48,14 @@ export function Logs({ view: { server, containers, mayHaveKeptLog, lastOutput } 
       setText(latest);
     };
   }, [path, ended, mayHaveKeptLog]);
-  const shown = printable(paused ?? (text || (container === containers[0] && lastOutput) || ""))
-    .trimEnd()
-    .split("\n")
-    .slice(-MAX_LOG_LINES)
+  const received = paused ?? (text || (container === containers[0] && lastOutput) || "");
+  const lines = printable(received).replace(/\n$/, "").split("\n").slice(-MAX_LOG_LINES);
+  const isCut = lines.length === MAX_LOG_LINES || received.length === MAX_LOG_LENGTH;
+  const shown = lines
     .filter((line) => line.toLowerCase().includes(filter.toLowerCase()))
-    .join("\n");
+    .join("\n")
+    .trimEnd();
+  const containerFlag = container === containers[0] ? "" : ` -c ${container}`;
   return (
     <>
       <div class="panel-tools row spread">
@@ -93,6 +98,17 @@ export function Logs({ view: { server, containers, mayHaveKeptLog, lastOutput } 
           <CopyButton text={shown} label="Copy log" />
         </div>
       </div>
+      {isCut && (
+        <p class="panel-tools muted">
+          Only the last {plural(lines.length, "line")} are shown and filtered.{" "}
+          {status !== REMOVED && (
+            <>
+              For earlier ones, run{" "}
+              <code>{`${commandPrefix} logs ${server.name}${containerFlag}${namespaceFlag(server.namespace)}`}</code>
+            </>
+          )}
+        </p>
+      )}
       <Scroller label="Log" kind="code log">
         <pre>{shown || (filter ? "No lines match the filter." : "No output.")}</pre>
       </Scroller>

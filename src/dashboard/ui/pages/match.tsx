@@ -1,22 +1,32 @@
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
 import type { MatchLog, MatchRow, MatchView } from "../../match-protocol.ts";
+import { MAX_LOG_LINES } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { EndMatch } from "../components/actions.tsx";
 import { Card, CopyButton, Facts, Notice, PageHeader, type PageProps, Scroller, When } from "../components/basics.tsx";
 import { EndTime } from "../components/endings.tsx";
-import { StateBadge } from "../components/status.tsx";
+import { isShared, MatchBadges, WHY_SHARED } from "../components/match-table.tsx";
+import { formatNumber } from "../format.ts";
 import { fleetHref, serverHref } from "../route.ts";
 
+const FINAL_STOPS: readonly (string | undefined)[] = ["Clean", "Failed", "None"];
+
 export function MatchPage({ view: { match }, frame }: PageProps<MatchView>): VNode {
-  const { server, fleet, matchId, world, run, detail, startedAt, endedAt, endedAtExact, stopResult } = match;
+  const { server, fleet, matchId, world, run, detail, startedAt, endedAt, endedAtExact, outcome, stop } = match;
+  const tone = match.phase === "Failed" ? "error" : match.stopResult === "Failed" ? "warning" : "info";
   return (
     <>
-      <PageHeader title="Match" badge={<StateBadge server={match} />} subtitle={`In ${server.namespace}`}>
+      <PageHeader title="Match" badge={<MatchBadges match={match} />} subtitle={`In ${server.namespace}`}>
         {!frame.readOnly && match.canEnd && <EndMatch match={match} />}
       </PageHeader>
-      {detail && <Notice tone={match.phase === "Failed" ? "error" : "info"}>{detail}</Notice>}
+      {detail && (
+        <Notice tone={tone}>
+          <strong class="diagnosis">{detail}</strong>
+        </Notice>
+      )}
+      {!frame.readOnly && isShared(match) && <Notice tone="info">{WHY_SHARED}</Notice>}
       <Card title="Details">
         <Facts
           entries={{
@@ -26,40 +36,62 @@ export function MatchPage({ view: { match }, frame }: PageProps<MatchView>): VNo
             Server: <a href={serverHref(server, server.uid)}>{server.name}</a>,
             Run: run,
             Started: startedAt && <When time={startedAt} />,
-            Ended: endedAt && <EndTime time={endedAt} isExact={endedAtExact} />,
-            Stop: stopResult !== "None" && stopResult,
+            Ended: endedAt ? <EndTime time={endedAt} isExact={endedAtExact} /> : undefined,
+            Outcome: outcome,
+            Stop: stop,
           }}
         />
       </Card>
-      <Log key={match.state} match={match} />
+      <Log match={match} />
     </>
   );
 }
 
-/** Reads the log only on request, because on Kubernetes each read takes the Pod's whole log. */
-function Log({ match: { server, uid } }: { match: MatchRow }): VNode {
+/** Reads the log only when the match changes or on request, because on Kubernetes each read takes the Pod's whole log. */
+function Log({ match: { server, uid, state, endedAt, stopResult } }: { match: MatchRow }): VNode {
   const [log, setLog] = useState<MatchLog>();
-  const read = (): void => {
-    setLog(undefined);
-    post<MatchLog>("match-log", { ...server, uid }).then(setLog, ({ message }) =>
-      setLog({ text: "", problem: message }),
-    );
-  };
-  useEffect(read, []);
+  const isAwaitingStop = useRef(false);
+  const read = (untilEnd = false): Promise<void> =>
+    post<MatchLog>("match-log", { ...server, uid, untilEnd })
+      .catch(({ message }): MatchLog => ({ text: "", problem: message }))
+      .then((next) => setLog((last) => later(last, next)));
+  useEffect(() => {
+    void read();
+    if (endedAt === undefined || FINAL_STOPS.includes(stopResult) || isAwaitingStop.current) return;
+    // Kubernetes deletes the log soon after the game's last line.
+    isAwaitingStop.current = true;
+    void read(true);
+  }, [state, stopResult]);
+  const isCut = (log?.text.split("\n").length ?? 0) >= MAX_LOG_LINES;
+  const title = isCut ? `The last ${formatNumber(MAX_LOG_LINES)} lines of this match` : "The output of this match";
   return (
     <div class="card">
       <div class="panel-tools row spread">
-        <span class="muted">{log ? (log.problem ?? "The last output of this match") : "Loading…"}</span>
+        <span class="muted">{log ? (log.problem ?? title) : "Loading…"}</span>
         <div class="row">
-          <button type="button" class="small" onClick={read}>
+          <button type="button" class="small" onClick={() => read()}>
             Refresh
           </button>
           <CopyButton text={printable(log?.text ?? "")} label="Copy log" />
         </div>
       </div>
-      <Scroller label="Log" kind="code log">
-        <pre>{log?.text || (log && !log.problem && "No output.")}</pre>
-      </Scroller>
+      {(log?.text || !log?.problem) && (
+        <Scroller label="Log" kind="code log">
+          <pre>{log?.text || (log && "No output.")}</pre>
+        </Scroller>
+      )}
     </div>
   );
+}
+
+/** Lines that are on the page stay there when the cluster no longer has them. */
+function later(last: MatchLog | undefined, next: MatchLog): MatchLog {
+  if (!last?.text || last.text === next.text) return next;
+  if (!next.problem) return last.text.startsWith(next.text) && !last.problem ? last : next;
+  return next.text.length > last.text.length
+    ? next
+    : {
+        text: last.text,
+        problem: "The log can no longer be read. These lines were read earlier, and may not be its last.",
+      };
 }

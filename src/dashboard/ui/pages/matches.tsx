@@ -1,118 +1,106 @@
 import type { VNode } from "preact";
-import { MATCH_FILTERS, type MatchesView, type MatchRow } from "../../match-protocol.ts";
-import { EndMatch } from "../components/actions.tsx";
-import {
-  Age,
-  type Column,
-  Empty,
-  PageHeader,
-  type PageProps,
-  Pager,
-  showsNamespaces,
-  Table,
-} from "../components/basics.tsx";
-import { EndTime } from "../components/endings.tsx";
-import { StateBadge, Unchecked } from "../components/status.tsx";
-import { formatDuration, formatNumber, plural } from "../format.ts";
-import { fleetHref, href, hrefWith, serverHref } from "../route.ts";
+import { MATCH_FILTERS, type MatchesView } from "../../match-protocol.ts";
+import { Badge, Empty, PageHeader, type PageProps, Pager, showsNamespaces, When } from "../components/basics.tsx";
+import { Filter } from "../components/filter.tsx";
+import { MatchTable } from "../components/match-table.tsx";
+import { describeHour, HistoryNotice, OUTCOMES, OutcomeChart, OutcomeTotals } from "../components/outcomes.tsx";
+import { Unchecked } from "../components/status.tsx";
+import { formatNumber, plural } from "../format.ts";
+import { hrefWith, type Route } from "../route.ts";
 
-function Name({ match: { matchId, world, otherIds, server, uid } }: { match: MatchRow }): VNode {
-  const name = world ? `World ${world}` : matchId;
+/** Titles by the value of the `hours` parameter. */
+const PERIODS = [
+  ["1", "Last hour"],
+  ["12", "Last 12 hours"],
+  ["24", "Last 24 hours"],
+  ["168", "Last 7 days"],
+] as const;
+const ONE_HOUR = "hour";
+
+function Filters({ fleets, route }: { fleets: readonly string[]; route: Route }): VNode {
+  const hour = route.hour ? [[ONE_HOUR, describeHour(Number(route.hour))] as const] : [];
   return (
-    <>
-      <div class="match-name" title={name}>
-        <a href={href({ view: "match", ...server, uid })}>{name || "No ID"}</a>
-      </div>
-      {!world && otherIds > 0 && <div class="names muted">and {plural(otherIds, "other ID")}</div>}
-    </>
+    <div class="row filters">
+      <Filter
+        label="Ended"
+        all="Any time"
+        value={route.hour ? ONE_HOUR : route.hours}
+        choices={[...PERIODS, ...hour]}
+        changes={(hours) => ({ hours, hour: undefined })}
+      />
+      <Filter
+        label="Fleet"
+        all="All fleets"
+        value={route.fleet}
+        choices={fleets.map((name) => [name, name])}
+        changes={(fleet) => ({ fleet })}
+      />
+      <Filter
+        label="Outcome"
+        all="Any outcome"
+        value={route.outcome}
+        choices={OUTCOMES.map((name) => [name, name])}
+        changes={(outcome) => ({ outcome, state: undefined })}
+      />
+    </div>
   );
 }
 
-const COLUMNS: readonly Column<MatchRow>[] = [
-  { title: "Match", cell: (match) => <Name match={match} /> },
-  {
-    title: "Status",
-    class: "wide",
-    cell: (match) => (
-      <>
-        <StateBadge server={match} />
-        {match.detail && (
-          <div class="names muted" title={match.detail}>
-            {match.detail}
-          </div>
-        )}
-      </>
-    ),
-  },
-  {
-    title: "Fleet",
-    minor: true,
-    cell: ({ server, fleet }) => (fleet ? <a href={fleetHref({ ...server, name: fleet })}>{fleet}</a> : "–"),
-  },
-  {
-    title: "Server",
-    class: "wide",
-    // A server's page shows its latest match, which may be another one.
-    cell: ({ server, endedAt }) => (endedAt ? server.name : <a href={serverHref(server, server.uid)}>{server.name}</a>),
-  },
-  { title: "Run", class: "number", cell: ({ run }) => run ?? "–" },
-  {
-    title: "Duration",
-    class: "number",
-    cell: ({ startedAt, endedAt, endedAtExact }) => {
-      if (startedAt && endedAt === undefined) return <Age time={startedAt} />;
-      return startedAt && endedAt && endedAtExact ? formatDuration(Math.max(0, endedAt - startedAt)) : "–";
-    },
-  },
-  {
-    title: "Ended",
-    class: "number",
-    cell: ({ endedAt, endedAtExact }) => (endedAt ? <EndTime time={endedAt} isExact={endedAtExact} /> : "–"),
-  },
-];
-
-export function MatchesPage({ view: { matches, running, unchecked }, frame, route }: PageProps<MatchesView>): VNode {
-  // The view counts only the matches of the selected tab.
+export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNode {
+  const { matches, running, totals, history } = view;
+  const listsEnded = route.state !== "Running";
+  // The view counts only the matches that pass the filters.
   const counts = [
-    (!route.state || route.state === "Running") && `${formatNumber(running)} running`,
-    route.state !== "Running" &&
-      `${formatNumber(matches.total - running)} ${route.state === "Failed" ? "failed" : "ended"} recently`,
+    (!route.state || !listsEnded) && !route.outcome && !route.hour && `${formatNumber(running)} running`,
+    listsEnded &&
+      `${totals.atLeast ? "At least " : ""}${formatNumber(totals.matches)} ${route.state === "Failed" ? "failed" : "ended"}`,
   ];
+  const isFiltered = route.q || route.state || route.fleet || route.outcome || route.hours || route.hour;
   return (
     <>
       <PageHeader title="Matches" subtitle={counts.filter(Boolean).join(" · ")} />
+      <OutcomeChart hours={view.hours} selected={route.hour} />
+      {listsEnded && <HistoryNotice history={history} withNamespaces={showsNamespaces(frame)} />}
       <div class="card">
         <nav class="tabs" aria-label="State">
           {[undefined, ...MATCH_FILTERS].map((state) => (
-            <a key={state} href={hrefWith({ state })} aria-current={route.state === state}>
+            <a
+              key={state}
+              href={hrefWith({ state, outcome: undefined, ...(state === "Running" && { hour: undefined }) })}
+              aria-current={route.state === state}
+            >
               {state ?? "All"}
             </a>
           ))}
         </nav>
+        <div class="panel-tools row spread">
+          <Filters fleets={view.fleets} route={route} />
+          <section class="row totals" aria-label="Totals">
+            <OutcomeTotals counts={totals.outcomes} />
+            {totals.failedStops > 0 && <Badge tone="warning">{plural(totals.failedStops, "failed stop")}</Badge>}
+          </section>
+        </div>
         {matches.total > 0 ? (
-          <Table<MatchRow>
-            label="matches"
-            rows={matches.items}
-            columns={[
-              ...COLUMNS,
-              showsNamespaces(frame) && { title: "Namespace", cell: ({ server }) => server.namespace },
-              !frame.readOnly &&
-                running > 0 && {
-                  title: "Action",
-                  class: "wide",
-                  cell: (match) => (match.canEnd ? <EndMatch small match={match} /> : "–"),
-                },
-            ]}
-          />
+          <MatchTable matches={matches.items} frame={frame} />
         ) : (
-          <Empty icon="matches" title={route.q || route.state ? "No matches found" : "No matches yet"}>
-            Matches that ended before the dashboard started may be missing.
+          <Empty icon="matches" title={isFiltered ? "No matches found" : "No matches yet"}>
+            {isFiltered ? "Change the search or the filters." : "This list updates automatically."}
           </Empty>
+        )}
+        {route.q && listsEnded && (
+          <p class="panel-tools muted">
+            Labels and worlds find only running and recent matches, because the history does not store them.
+          </p>
         )}
         <Pager page={matches} />
       </div>
-      <Unchecked text={unchecked} />
+      <Unchecked text={view.unchecked} />
       <p class="muted">
+        {history.until !== undefined && (
+          <>
+            The history was last written <When time={history.until} />.{" "}
+          </>
+        )}
         For the output of one match, run <code>{frame.commandPrefix} logs --match-id ID</code>
       </p>
     </>

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import type { MatchRow } from "../../match-protocol.ts";
 import type { ServerView, Transition } from "../../protocol.ts";
 import { DeleteServer, EndMatch } from "../components/actions.tsx";
 import {
@@ -15,9 +16,11 @@ import {
   When,
 } from "../components/basics.tsx";
 import { DrainNotice, NodeStatus, RestrictionBadge } from "../components/departures.tsx";
-import { describeExit, describeMatch, LastLine } from "../components/endings.tsx";
+import { describeExit, describeMatch, LastLine, ServerBadges } from "../components/endings.tsx";
 import { Logs } from "../components/logs.tsx";
-import { Addresses, Events, Mark, Problems, StateBadge, UsageCard } from "../components/status.tsx";
+import { durationOf, isShared, matchHref, WHY_SHARED } from "../components/match-table.tsx";
+import { ResourcesCard } from "../components/resources.tsx";
+import { Addresses, Events, Mark, Problems, UsageCard } from "../components/status.tsx";
 import { formatDateTime, formatDuration, formatTime } from "../format.ts";
 import { fleetHref, href, hrefWith } from "../route.ts";
 
@@ -25,64 +28,30 @@ const TABS = ["Logs", "Events", "Metadata", "YAML"] as const;
 
 export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode {
   const { server } = view;
-  const { namespace, fleet, node, nodeNotice, addresses, image, revision, created, matchStart, drain, ending } = server;
+  const { namespace, drain, ending } = server;
   const tab = TABS.find((each) => each.toLowerCase() === route.tab) ?? "Logs";
   return (
     <>
-      <PageHeader title={server.name} badge={<StateBadge server={server} />} subtitle={`Game server in ${namespace}`}>
+      <PageHeader title={server.name} badge={<ServerBadges server={server} />} subtitle={`Game server in ${namespace}`}>
         {!frame.readOnly && view.match?.canEnd && <EndMatch match={view.match} />}
         {!frame.readOnly && !ending && <DeleteServer server={server} />}
       </PageHeader>
       {ending && (
-        <Notice tone={ending.failed ? "error" : "info"}>
-          <strong>
-            {ending.summary}
-            {ending.failed && ending.inMatch && ", during a match"}.
-          </strong>{" "}
-          {ending.detail}
+        <Notice tone={server.phase === "Failed" ? "error" : ending.failed ? "warning" : "info"}>
+          <strong class="diagnosis">{ending.summary}</strong>
+          {ending.detail && <p>{ending.detail}</p>}
           <LastLine ending={ending} />
         </Notice>
       )}
+      {view.replaced && <Notice tone="warning">{view.replaced}</Notice>}
+      {!frame.readOnly && view.match && isShared(view.match) && <Notice tone="info">{WHY_SHARED}</Notice>}
       {drain && <DrainNotice drain={drain} />}
       <Problems problems={view.problems} />
       <div class="columns">
-        <Card title="Details">
-          <Facts
-            entries={{
-              Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : undefined,
-              World: server.world && <code>{server.world}</code>,
-              "Match ID": server.matchId && <code>{server.matchId}</code>,
-              Run: view.run && (
-                <>
-                  {view.run} · <a href={href({ view: "matches", namespace, q: server.name })}>All its matches</a>
-                </>
-              ),
-              Fleet: fleet && <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a>,
-              Node: node ? (
-                <>
-                  <a href={href({ view: "servers", namespace, node })}>{node}</a>
-                  {nodeNotice && <NodeStatus notice={nodeNotice} />}
-                </>
-              ) : (
-                "None"
-              ),
-              Allocation: server.restriction && (
-                <div class="row">
-                  <RestrictionBadge restriction={server.restriction} />
-                  <span class="muted">{server.restriction.reason}</span>
-                </div>
-              ),
-              Image: image && <code>{image}</code>,
-              Revision: revision && [revision, server.role].filter(Boolean).join(", "),
-              Created: created && <When time={created} />,
-              Match: matchStart ? <Age time={matchStart} /> : ending && describeMatch(ending),
-              Ended: ending && `${ending.isExact ? "" : "Noticed at "}${formatDateTime(ending.time)}`,
-              "Exit code": ending && (describeExit(ending) ?? "Not reported"),
-            }}
-          />
-        </Card>
+        <Details view={view} />
         <Timeline view={view} />
         {view.parameters.length > 0 && <Parameters view={view} />}
+        <ResourcesCard resources={server.resources} />
         <UsageCard usage={view.usage} seats={view.seats} />
       </div>
       <div class="card">
@@ -94,7 +63,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
           ))}
         </nav>
         <div hidden={tab !== "Logs"}>
-          <Logs view={view} />
+          <Logs view={view} commandPrefix={frame.commandPrefix} />
         </div>
         {tab === "Events" &&
           (frame.forbidden.includes("events") ? (
@@ -114,6 +83,61 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
           </>
         )}
       </div>
+    </>
+  );
+}
+
+function Details({ view }: { view: ServerView }): VNode {
+  const { server, lastMatch } = view;
+  const { namespace, fleet, node, nodeNotice, addresses, image, revision, created, ending } = server;
+  const match = view.match ?? lastMatch;
+  return (
+    <Card title="Details">
+      <Facts
+        entries={{
+          Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : undefined,
+          World: server.world && <code>{server.world}</code>,
+          "Match ID": server.matchId ? <code>{server.matchId}</code> : undefined,
+          Run: view.run && (
+            <>
+              {view.run} · <a href={href({ view: "matches", namespace, q: server.name })}>All its matches</a>
+            </>
+          ),
+          Fleet: fleet && <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a>,
+          Node: node ? (
+            <>
+              <a href={href({ view: "servers", namespace, node })}>{node}</a>
+              {nodeNotice && <NodeStatus notice={nodeNotice} />}
+            </>
+          ) : (
+            "None"
+          ),
+          Allocation: server.restriction && (
+            <div class="row">
+              <RestrictionBadge restriction={server.restriction} />
+              <span class="muted">{server.restriction.reason}</span>
+            </div>
+          ),
+          Image: image && <code>{image}</code>,
+          Revision: revision && [revision, server.role].filter(Boolean).join(", "),
+          Created: created && <When time={created} />,
+          Match: match ? <MatchLink match={match} /> : ending && describeMatch(ending),
+          Outcome: lastMatch?.outcome,
+          Stop: lastMatch?.stop,
+          Ended: ending && `${ending.isExact ? "" : "Noticed at "}${formatDateTime(ending.time)}`,
+          "Exit code": ending && (describeExit(ending) ?? "Not reported"),
+        }}
+      />
+    </Card>
+  );
+}
+
+function MatchLink({ match }: { match: MatchRow }): VNode {
+  const duration = durationOf(match);
+  return (
+    <>
+      {duration && <>{duration} · </>}
+      <a href={matchHref(match)}>Open the match</a>
     </>
   );
 }

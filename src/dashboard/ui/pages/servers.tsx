@@ -20,16 +20,18 @@ import {
   Table,
 } from "../components/basics.tsx";
 import { NodeBadge, RestrictionBadge } from "../components/departures.tsx";
-import { describeExit, describeMatch, EndTime, LastLine, Similar } from "../components/endings.tsx";
+import { describeExit, describeMatch, EndTime, LastLine, ServerBadges, Similar } from "../components/endings.tsx";
+import { Filter } from "../components/filter.tsx";
 import { Icon } from "../components/icon.tsx";
+import { resourceColumns, SORTS } from "../components/resources.tsx";
 import { FallbackNotice } from "../components/rollout.tsx";
-import { StateBadge, Version } from "../components/status.tsx";
+import { Version } from "../components/status.tsx";
 import { formatNumber, plural } from "../format.ts";
 import { fleetHref, hrefWith, serverHref } from "../route.ts";
 
-const RUNNING_COLUMNS: readonly Column<ServerRow>[] = [
+const runningColumns = ({ servers, hasResources }: ServersView, sort?: string): (Column<ServerRow> | false)[] => [
   { title: "Version", cell: (server) => <Version {...server} /> },
-  {
+  servers.items.some(({ usage }) => usage) && {
     title: "Usage",
     class: "number",
     cell: ({ usage }) =>
@@ -42,6 +44,7 @@ const RUNNING_COLUMNS: readonly Column<ServerRow>[] = [
         "–"
       ),
   },
+  ...(hasResources ? resourceColumns(sort) : []),
   { title: "Match", class: "number", cell: ({ matchStart }) => (matchStart ? <Age time={matchStart} /> : "–") },
   { title: "Address", minor: true, cell: ({ addresses }) => <code>{addresses[0]?.address ?? "–"}</code> },
   {
@@ -49,7 +52,7 @@ const RUNNING_COLUMNS: readonly Column<ServerRow>[] = [
     minor: true,
     cell: ({ node, nodeNotice }) => (
       <div class="row tight" title={nodeNotice?.cause}>
-        {node || "–"}
+        <span class="name">{node || "–"}</span>
         {nodeNotice && <NodeBadge notice={nodeNotice} />}
       </div>
     ),
@@ -88,7 +91,7 @@ const ENDED_TABS = [
 
 const State = ({ server }: { server: ServerRow }): VNode => (
   <div class="row tight" title={server.drain?.reason ?? server.restriction?.reason}>
-    <StateBadge server={server} />
+    <ServerBadges server={server} />
     {server.drain && <Badge tone="warning">{server.drain.kind}</Badge>}
     {!server.drain && server.restriction && server.phase !== "Unavailable" && (
       <RestrictionBadge restriction={server.restriction} />
@@ -152,7 +155,7 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
       )}
       {view.matchCount > 0 && (
         <p>
-          <a href={hrefWith({ view: "matches", state: undefined, node: undefined, uid: undefined })}>
+          <a href={hrefWith({ view: "matches", state: undefined, node: undefined, uid: undefined, sort: undefined })}>
             The search also finds {plural(view.matchCount, "match", "matches")}
           </a>
         </p>
@@ -165,6 +168,11 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
             </a>
           ))}
         </nav>
+        {view.hasResources && (
+          <div class="panel-tools phone-only">
+            <Filter label="Order" all="By name" value={route.sort} choices={SORTS} changes={(sort) => ({ sort })} />
+          </div>
+        )}
         {servers.total > 0 ? (
           <Table
             label="servers"
@@ -174,7 +182,9 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
                 title: "Name",
                 cell: (server) => (
                   <>
-                    <a href={serverHref(server, server.ending && server.uid)}>{server.name}</a>
+                    <a class="name" href={serverHref(server, server.ending && server.uid)}>
+                      {server.name}
+                    </a>
                     <Similar server={server} />
                     <Names server={server} />
                   </>
@@ -185,9 +195,15 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
               {
                 title: "Fleet",
                 cell: ({ namespace, fleet }) =>
-                  fleet ? <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a> : "–",
+                  fleet ? (
+                    <a class="name" href={fleetHref({ namespace, name: fleet })}>
+                      {fleet}
+                    </a>
+                  ) : (
+                    "–"
+                  ),
               },
-              ...(ended ? ENDED_COLUMNS : RUNNING_COLUMNS),
+              ...(ended ? ENDED_COLUMNS : runningColumns(view, route.sort)),
             ]}
           />
         ) : isFiltered ? (
