@@ -65,6 +65,42 @@ test("matches that crash on a new build are the headline, with the game's last l
   });
 });
 
+const OOM = { reason: "OutOfMemory" } as const;
+
+test.each<[string, string, ReturnType<typeof crashes>[]]>([
+  [
+    "a failure that is older than five minutes",
+    "3 of 3 crashed",
+    [crashes(1, ofSet(1, 1, [1, 1]), 310_000), crashes(2, ofSet(3, 3, [3, 3]), 99_000), crashes(1, ofSet(4, 4, [4, 4]), 60_000)],
+  ],
+  [
+    "an older failure with another reason",
+    "1 of 1 ran out of memory",
+    [crashes(1, ofSet(1, 1, [1, 1]), 310_000), crashes(1, { ...OOM, ...ofSet(2, 2, [2, 2]) }, 60_000)],
+  ],
+  [
+    "a failure that was already too old for the counts",
+    "40 of 50 failed",
+    [crashes(5, of(5, 5), 400_000), crashes(10, ofSet(40, 50, [40, 50]))],
+  ],
+  ["a failure without a record", "2 of 2 failed", [crashes(1, { ...OOM, ...ofSet(2, 2, [2, 2]) })]],
+  [
+    "failures within one second",
+    "4 of 9 crashed",
+    [1, 2, 3, 4].map((failed) => crashes(1, ofSet(failed, 5 + failed, [failed, 5 + failed]))),
+  ],
+  [
+    "a new leader, which counts from zero",
+    "6 of 6 crashed",
+    [crashes(3, ofSet(3, 3, [3, 3]), 9000), crashes(3, ofSet(3, 3, [3, 3]))],
+  ],
+])("after %s, the headline says %s", (_, counts, scenes) => {
+  const { summary, causes, failedMatches } = decide({ ...both(...scenes), demands: [] });
+  const failed = Number.parseInt(counts, 10);
+  expect(summary).toContain(`: ${counts} in the last 5 minutes`);
+  expect([failedMatches, causes[0]?.matches]).toEqual([failed, failed]);
+});
+
 test("a failing canary in a large fleet is the headline, although the stable revision had a crash too", () => {
   const scene = both(crashes(5, ofSet(6, 2000, [5, 6])), crashes(1, { ...OLD, ...ofSet(1, 2000, [1, 1994]) }, 9000));
   expect(decide(scene)).toMatchObject({

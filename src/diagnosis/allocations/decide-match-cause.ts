@@ -6,7 +6,7 @@ import { END_REASONS, type EndReason, isFailedMatch } from "#api/endings/end-rea
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
 import { memberOf } from "#api/meta/json.ts";
 import { counted, namespaceFlag } from "#api/meta/wording.ts";
-import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
+import { BUCKET_MS, RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
 import { nodeToBlame } from "./decide-bad-nodes.ts";
 import { type Action, badNodeFinding, type Finding, type FleetFacts, undoAction } from "./decide-fleet-cause.ts";
@@ -46,6 +46,9 @@ const MIN_FAILED = 3;
 /** Failures have stopped once there was none for this long, although new matches began. */
 const QUIET_MS = 120_000;
 
+/** How far back a record's counts may reach. They are kept in buckets, and a failure is counted once its game has exited. */
+const COUNTED_MS = RECENT_MS + 3 * BUCKET_MS;
+
 const VERBS: Partial<Record<EndReason, string>> = {
   Crashed: "crashed",
   OutOfMemory: "ran out of memory",
@@ -81,6 +84,9 @@ interface Sample extends MatchCounts {
 
 const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
 
+/** Orders the failures of one second. */
+const countedIn = ({ recentMatches }: Ending): number => recentMatches?.failed ?? 0;
+
 /** A newer controller may know more reasons. */
 const groupOf = ({ reason }: Ending) => memberOf(END_REASONS, reason)?.group;
 
@@ -104,16 +110,21 @@ export function decideFailedMatches(
   activityOf: (fleet: string) => Activity,
   now: number,
 ): FailedMatches[] {
-  const recent = records
-    .filter(({ spec }) => isFailedMatch(spec) && endOf(spec) > now - RECENT_MS)
-    .toSorted((a, b) => endOf(b.spec) - endOf(a.spec));
-  const byFleet = Map.groupBy(recent, ({ metadata, spec }) => `${metadata.namespace}/${spec.fleetName ?? ""}`);
-  return [...byFleet].map(([key, group]) => {
+  const failures = records
+    .filter(({ spec }) => isFailedMatch(spec))
+    .toSorted(({ spec: a }, { spec: b }) => endOf(b) - endOf(a) || countedIn(b) - countedIn(a));
+  const byFleet = Map.groupBy(failures, ({ metadata, spec }) => `${metadata.namespace}/${spec.fleetName ?? ""}`);
+  return [...byFleet].flatMap(([key, group]) => {
     const [namespace = "", fleet = ""] = key.split("/");
+    const { recent, older = [] } = Object.groupBy(
+      group.map(({ spec }) => spec),
+      (ending) => (endOf(ending) > now - RECENT_MS ? "recent" : "older"),
+    );
+    if (!recent) return [];
     const activity = activityOf(key);
-    const whole = fleetSample(group.map(({ spec }) => spec) as [Ending, ...Ending[]], activity, now);
+    const whole = fleetSample(recent as [Ending, ...Ending[]], older, activity, now);
     const [worst] = [...Map.groupBy(whole.endings, ({ gameServerSetName }) => gameServerSetName).values()]
-      .flatMap((endings) => setSample(endings as [Ending, ...Ending[]], activity, now) ?? [])
+      .flatMap((endings) => setSample(endings as [Ending, ...Ending[]], older, activity, now) ?? [])
       .filter(({ isNotable }) => isNotable)
       .sort((a, b) => Number(b.ongoing) - Number(a.ongoing) || b.failed - a.failed);
     // The other revisions must neither hide a failing one, nor keep it in the headline after it has gone.
@@ -132,11 +143,22 @@ export function decideFailedMatches(
   });
 }
 
-function fleetSample(endings: Sample["endings"], activity: Activity, now: number): Sample {
+/**
+ * Only some failures have a record, but the last one has the controller's counts. Those cover the five minutes before that
+ * failure, so they may include some of the `older` failures. They lack those that an earlier leader saw.
+ */
+function recentCounts(counts: MatchCounts, endings: Sample["endings"], older: readonly Ending[]): MatchCounts {
+  const included = older.filter((each) => endOf(each) > endOf(endings[0]) - COUNTED_MS).length;
+  const failed = Math.max(endings.length, counts.failed - included);
+  return { failed, total: counts.total - counts.failed + failed };
+}
+
+function fleetSample(endings: Sample["endings"], older: readonly Ending[], activity: Activity, now: number): Sample {
   const { facts, served } = activity;
-  // Only some failures have a record, but each has the controller's counts. Those of earlier versions have none.
-  const counts = endings[0].recentMatches;
-  const failed = Math.max(endings.length, counts?.failed ?? 0);
+  // The records of earlier versions have no counts.
+  const stored = endings[0].recentMatches;
+  const counts = stored && recentCounts(stored, endings, older);
+  const failed = counts?.failed ?? endings.length;
   const total = Math.max(counts?.total ?? served, failed + (facts?.inUse ?? 0));
   // Failures are notable if there are many, or if at least half of the matches failed. `total` was recorded at the last
   // failure and misses later matches, so the second test uses the number of served calls if that is larger.
@@ -146,10 +168,12 @@ function fleetSample(endings: Sample["endings"], activity: Activity, now: number
 }
 
 /** Undefined if the set has no counts, or if its build is not to blame. */
-function setSample(endings: Sample["endings"], activity: Activity, now: number): Sample | undefined {
+function setSample(endings: Sample["endings"], older: readonly Ending[], activity: Activity, now: number): Sample | undefined {
   const [last] = endings;
-  const counts = last.recentMatches?.set;
-  if (!counts || groupOf(commonest(endings)[0]) === "Disrupted") return undefined;
+  const stored = last.recentMatches?.set;
+  if (!stored || groupOf(commonest(endings)[0]) === "Disrupted") return undefined;
+  const olderOfSet = older.filter(({ gameServerSetName }) => gameServerSetName === last.gameServerSetName);
+  const counts = recentCounts(stored, endings, olderOfSet);
   const rollout = activity.facts?.fleet.status?.rollout ?? {};
   // A canary may get too few matches to judge it by the last minutes alone.
   const isFailingCanary =
@@ -186,7 +210,9 @@ function describe(
   const main = commonest(endings);
   const [{ reason, revision, gameServerName }] = main;
   const { group, summary } = END_REASONS[reason];
-  const verb = (main.length === endings.length && VERBS[reason]) || "failed";
+  // A failure without a record may have had any reason.
+  const isOneReason = main.length === failed;
+  const verb = (isOneReason && VERBS[reason]) || "failed";
   const build = revision ? `revision ${revision}` : "one revision";
   const part = total < all.total ? `on ${build} ` : "";
   const isOneBuild = group === "Failed" && revision && endings.every((each) => each.revision === revision);
@@ -198,7 +224,7 @@ function describe(
   const share = hasFailedLoad(endings)
     ? `${failed} of ${counted(total, "attempt")} at a match ${part}${verb}, counting each server that a call tried`
     : `${failed} of ${total} ${total === 1 ? "match" : "matches"} ${part}${verb}`;
-  const message = `In ${owner}, ${share}. ${summary}${line ? `: ${line.replace(/\.$/, "")}` : ""}.`;
+  const message = `In ${owner}, ${share}. ${isOneReason ? "" : "For example: "}${summary}${line ? `: ${line.replace(/\.$/, "")}` : ""}.`;
   const predicate = `${part}${verb} in the last ${RECENT_MS / 60_000} minutes${where}`;
   const found = (reason: Finding["reason"], advice: string, action: Action = { command: why }) => ({
     finding: { reason, subject, message, advice, ...action },
