@@ -265,7 +265,7 @@ test.each<[string, string, string | undefined, Scene]>([
     { nodes: [node("node-1"), node("node-2", DRAINED)] },
   ],
   ["an unfinished deletion", "Drain", "delete fleet arena --drain", { fleets: [drained(0)] }],
-  ["a deletion that was undone", "EmptyBuffer", "scale fleet arena --replicas 3", { fleets: [drained(2)] }],
+  ["a deletion that was undone", "EmptyBuffer", "scale fleet arena --replicas 4", { fleets: [drained(2)] }],
   ["a first build that crashes", "BrokenBuild", "why arena", growing("StartsFail")],
   [
     "a missing image in a release",
@@ -276,8 +276,8 @@ test.each<[string, string, string | undefined, Scene]>([
   [
     "a blocked release whose fallback starts servers",
     "EmptyBuffer",
-    "scale fleet arena --replicas 8",
-    { fleets: [released(4)], sets: [set("old", 4, 2), set("new", 1, 0, "StartsFail")] },
+    "scale fleet arena --replicas 4",
+    { fleets: [released(3)], sets: [set("old", 3, 2), set("new", 1, 0, "StartsFail")] },
   ],
   [
     "a blocked release in a full fleet",
@@ -504,6 +504,16 @@ test.for<[string, Scene, string]>([
   ["scaled to zero", { fleets: [world(0)], servers: [] }, "scale fleet arena --replicas 1"],
 ])("a fleet with one world that is %s is not advised to run a second server", ([, scene, command]) => {
   expect(decide({ fleets: [world(1)], ...scene }).causes.map((cause) => cause.command)).toEqual([command]);
+});
+
+test.each([
+  ["are starting", [busy("a"), busy("b")]],
+  ["are Ready", [busy("a"), busy("b"), serverOf("c"), serverOf("d")]],
+  ["are idle, and a match has ended", [busy("a"), serverOf("b"), serverOf("c"), serverOf("d")]],
+])("a fleet that has grown as advised is not advised to grow again when the new servers %s", (_, servers) => {
+  expect(decide({}).causes[0]?.command).toBe("scale fleet arena --replicas 4");
+  const { causes } = decide({ fleets: [fleetOf("arena", 4)], servers });
+  expect(causes.map(({ reason, command }) => [reason, command])).toEqual([["EmptyBuffer", undefined]]);
 });
 
 test("other full fleets are advised to grow", () => {

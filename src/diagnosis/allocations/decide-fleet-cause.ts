@@ -291,7 +291,10 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
   const isSingle = runsOneGame(fleet, limit);
   if (isSingle && inUse + ready > 0) return { ...finding, ...oneGameAdvice(fleet) };
   if (autoscaler) return { ...finding, ...bufferAdvice(autoscaler, inUse, ready) };
-  const replicas = isSingle ? 1 : Math.max(2 * size, inUse + Math.max(1, waiting));
+  // The refusals may be older than the fleet's size, so the advice depends only on the demand.
+  const replicas = isSingle ? 1 : inUse + Math.max(1, inUse, waiting);
+  if (replicas <= size)
+    return { ...finding, advice: `Its size of ${size} now leaves room. If it runs out again, add servers or an autoscaler` };
   return {
     ...finding,
     advice: `It has no autoscaler. ${size <= 1 && replicas > 1 ? "Unless its game saves a single world," : "To"} add servers`,
@@ -312,7 +315,7 @@ function bufferAdvice(autoscaler: FleetAutoscaler, inUse: number, ready: number)
     (policy.type === "Buffer" && !behavior?.adaptiveBuffer && policy.buffer) || {};
   const larger = typeof bufferSize === "number" ? Math.min(2 * bufferSize, maxReplicas) : 0;
   // Only the present state is known. A fleet that has servers again may have lacked them for another reason.
-  const outran = `${ready > 0 ? "Unless a drain or a failed release explains that, requests" : "Requests"} outran its buffer`;
+  const outran = `${ready > 0 ? "Unless a drain, a failed release or a smaller buffer at that time explains that, requests" : "Requests"} outran its buffer`;
   return larger > Number(bufferSize)
     ? {
         advice: `${outran} of ${bufferSize}. To keep more servers Ready`,
