@@ -37,6 +37,20 @@ test("records each template with its time and cause, and gives a reapplied templ
   expect(Date.parse(after[1]?.time ?? "")).toBeGreaterThan(Date.parse(first?.time ?? ""));
 });
 
+test("a reapplied template keeps a former number as long as the revision that followed it is in the history", async () => {
+  const world = await withFleet(fleetOf("arena", 1));
+  for (const version of ["2", "3", "2", "4", "2", "4", "2"]) {
+    await update(world, version);
+    await history(world);
+  }
+  expect((await history(world)).map(({ number, formerNumbers }) => [number, formerNumbers])).toEqual([
+    [1, []],
+    [3, []],
+    [7, [5]],
+    [8, [2, 6]],
+  ]);
+});
+
 test("keeps ten revisions, always including the last working one", async () => {
   const world = await withFleet(fleetOf("arena", 1));
   world.nodes.gamesBecomeReady = false;

@@ -11,6 +11,7 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { buildDigestOf, surplusRevisions } from "#rules/fleet/restarts.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
+  FORMER_NUMBERS_ANNOTATION,
   RELEASED_AT_ANNOTATION,
   type Revision,
   revisionSelector,
@@ -86,6 +87,7 @@ async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "e
     const { [CHANGE_CAUSE_ANNOTATION]: _, ...kept }: Record<string, string> = base.metadata.annotations ?? {};
     if (changeCause !== undefined) kept[CHANGE_CAUSE_ANNOTATION] = changeCause;
     if (known?.number !== number) kept[RELEASED_AT_ANNOTATION] = timeText(clock.now());
+    if (known && known.number !== number) kept[FORMER_NUMBERS_ANNOTATION] = formerNumbers(known, history()).join(",");
     const wanted = { ...base, revision: number, metadata: { ...base.metadata, annotations: kept } };
     objects.set(wanted.metadata.name, await (known ? update(client, wanted) : client.create(REVISIONS_AS_GO, wanted)));
   };
@@ -109,6 +111,12 @@ async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "e
   }));
   for (const { name } of surplus) await unlessNotFound(client.delete(CONTROLLER_REVISIONS, namespace, name));
 }
+
+/** A former number tells what the next revision replaced, so it is kept only as long as that revision. */
+const formerNumbers = (known: Revision, history: readonly Revision[]): number[] => [
+  ...known.formerNumbers.filter((former) => history.some(({ number }) => number === former + 1)),
+  known.number,
+];
 
 /** An update of a revision is accepted only in the encoding in which it was created. */
 const update = (client: FleetOptions["client"], revision: ControllerRevision): Promise<ControllerRevision> =>

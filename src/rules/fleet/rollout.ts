@@ -15,6 +15,8 @@ import { safeguardsOf } from "./safeguards.ts";
 export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
 /** On a revision: when it last became the current one. */
 export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
+/** On a ControllerRevision that was released again: its earlier numbers, separated by commas. */
+export const FORMER_NUMBERS_ANNOTATION = "stadion.dev/former-revisions";
 /** On a Fleet: the latest request to promote or abort. The controller never removes it. */
 export const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
 
@@ -25,6 +27,8 @@ export const SERVER_IN_USE = "ServerInUse";
 export interface Revision {
   /** Counts up from 1. A template that is released again moves to the next number. */
   readonly number: number;
+  /** The numbers that it had before, as far as the revisions that followed them are kept. */
+  readonly formerNumbers: readonly number[];
   /** The name of its ControllerRevision. */
   readonly name: string;
   /** RFC 3339. */
@@ -124,6 +128,7 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
       return [
         {
           number: revision,
+          formerNumbers: metadata.annotations?.[FORMER_NUMBERS_ANNOTATION]?.match(/\d+/g)?.map(Number) ?? [],
           name: metadata.name ?? "",
           time: metadata.annotations?.[RELEASED_AT_ANNOTATION] ?? metadata.creationTimestamp ?? "",
           changeCause: metadata.annotations?.[CHANGE_CAUSE_ANNOTATION],
