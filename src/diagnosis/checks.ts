@@ -1,8 +1,8 @@
 /** The checks that need more than the cluster's objects: a local cluster's host, or the certificates on Kubernetes. */
 
+import { plainMessageOf } from "#kube/api-failure.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
 import type { LostTrust } from "./allocations/decide-lost-trust.ts";
 import { readLostTrust } from "./allocations/lost-trust.ts";
@@ -32,7 +32,7 @@ export async function runChecks({ client, transport, agent }: Cluster, objects: 
     readStoreFailure(transport),
     listeningSockets(),
     agent.containers().catch(() => undefined),
-    agent.usage().catch(messageOf),
+    agent.usage().catch(plainMessageOf),
   ]);
   const [hostProblems, fixedPorts] = await Promise.all([
     findHostProblems(client, { ...objects, containers: containers ?? [], sockets }),
@@ -63,7 +63,7 @@ export function followChecks(cluster: Cluster, clock: Clock): (objects: () => Ob
         [checks, dueAt] = [result, clock.monotonic() + refreshMs];
       },
       (error: unknown) => {
-        [checks, dueAt] = [failed(messageOf(error)), clock.monotonic() + REFRESH_MS.local];
+        [checks, dueAt] = [failed(plainMessageOf(error)), clock.monotonic() + REFRESH_MS.local];
       },
     );
     return checks;

@@ -4,12 +4,12 @@ import { text } from "node:stream/consumers";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { plainMessageOf } from "#kube/api-failure.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentEndedPod, AgentPort } from "#local/agent.ts";
 import { openLog } from "#operations/logs.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import { gamePorts } from "./host/game-ports.ts";
 
 export const MAX_OUTPUT_LINES = 20;
@@ -125,7 +125,7 @@ export const NOT_INSTALLED = "the CRD is not installed";
 
 export function whyUnreadable(error: unknown): string {
   if (isForbidden(error)) return "permission denied";
-  return isNotFound(error) ? NOT_INSTALLED : messageOf(error);
+  return isNotFound(error) ? NOT_INSTALLED : plainMessageOf(error);
 }
 
 /** Warns of a missing CRD or permission, and gives no items. */

@@ -1,6 +1,7 @@
 /** API failures that an operator can fix while the program keeps running. */
 import { StatusError } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { Backoff } from "./backoff.ts";
 import { TransportError } from "./transport/transport.ts";
@@ -20,6 +21,10 @@ export function describeApiFailure(error: unknown): string | undefined {
   if (code === "CERT_HAS_EXPIRED") return "API server certificate has expired";
   return /CERT|UNABLE_TO_/.test(code) ? "TLS certificate verification failed" : "API server is unreachable";
 }
+
+/** For users. The system's error for a stopped local cluster would only name a missing socket file. */
+export const plainMessageOf = (error: unknown): string =>
+  (error instanceof TransportError && describeApiFailure(error)) || messageOf(error);
 
 /** Repeats a call that start-up depends on for as long as it fails with such a cause. Other errors are thrown. */
 export async function retryApiCall<T>(
