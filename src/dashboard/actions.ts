@@ -7,9 +7,10 @@ import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { callMatches } from "#operations/match-calls.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { allocate } from "./allocations.ts";
 import type { Backend } from "./options.ts";
-import { abort, pause, promote, rollBack } from "./rollouts.ts";
+import { abort, pause, promote, requireSameFleet, rollBack } from "./rollouts.ts";
 import { requireName, targetOf } from "./view-query.ts";
 
 const MAX_REPLICAS = 2 ** 31 - 1;
@@ -28,15 +29,18 @@ export const ACTIONS: ReadonlyMap<string, Action> = new Map<string, Action>([
   ["POST /api/abort", abort],
 ]);
 
-async function scale({ transport }: Backend, { namespace, name, replicas = null }: JsonObject): Promise<void> {
+/** The UID keeps the patch from changing a new fleet of the same name. */
+async function scale({ caches, transport }: Backend, { replicas = null, ...body }: JsonObject): Promise<void> {
   if (typeof replicas !== "number" || !Number.isInteger(replicas) || replicas < 0 || replicas > MAX_REPLICAS)
     throw badRequest(`replicas must be a whole number from 0 to ${MAX_REPLICAS}, found ${stringifyJson(replicas)}`);
-  const path = pathOf(FLEETS, requireName("namespace", namespace), requireName("name", name), "scale");
+  const { namespace, name, uid } = targetOf(body);
+  const known = caches.for(namespace).fleets.lister.get(`${namespace}/${name}`);
+  if (known) requireSameFleet(known, uid);
   await transport.exchange({
     method: "PATCH",
-    path,
+    path: pathOf(FLEETS, namespace, name, "scale"),
     contentType: "application/merge-patch+json",
-    body: { spec: { replicas } },
+    body: { metadata: { uid }, spec: { replicas } },
   });
 }
 
@@ -55,8 +59,13 @@ async function endMatch({ transport }: Backend, { namespace, name, matchUid = nu
 
 async function deleteServer({ client }: Backend, body: JsonObject): Promise<void> {
   const { namespace, name, uid } = targetOf(body);
-  if (body.endMatches === true) return client.delete(GAMESERVERS, namespace, name, { preconditions: { uid } });
   const server = await client.get(GAMESERVERS, namespace, name);
+  if (body.endMatches === true) {
+    if (body.matchStart !== undefined && body.matchStart !== readMatch(server).startedAt)
+      throw statusError("Conflict", `The match on ${name} has ended. Close this dialog and review the new state.`);
+    // A running game changes its server too often for a version precondition.
+    return client.delete(GAMESERVERS, namespace, name, { preconditions: { uid } });
+  }
   if (!isDeletable(server))
     throw statusError(
       "Conflict",

@@ -1,4 +1,5 @@
 /** The responses to the allocation page's requests. */
+import type { Cause } from "#rules/allocation/allocation-status.ts";
 import type { ServerRow } from "./protocol.ts";
 
 export interface DryRun {
@@ -9,8 +10,10 @@ export interface DryRun {
   readonly runningOn?: string | undefined;
   /** The position of the selector that gives the server. Absent if none does. */
   readonly used?: number | undefined;
-  /** Why the request cannot get its world, or a server for its match ID or key. */
+  /** Why the request cannot get its world, or a server for its match ID, key or launch parameters. */
   readonly refusal?: string | undefined;
+  /** The diagnosis, if no server matches. */
+  readonly cause?: Pick<Cause, "message" | "advice" | "command"> | undefined;
   /** Why it is not known whether the match ID or key has been used. The other fields then assume that it has not. */
   readonly unknown?: string | undefined;
   /** Set if the request would get a last resort: the reason. */

@@ -2,7 +2,7 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isAbout, type Requests } from "#diagnosis/allocations/decide-requests.ts";
-import { type Diagnosis, diagnose } from "#diagnosis/diagnose.ts";
+import { type DiagnoseOptions, type Diagnosis, diagnose } from "#diagnosis/diagnose.ts";
 import type { ServerEnd } from "#diagnosis/ends/observed-ends.ts";
 import type { Problem } from "#diagnosis/problems/problem.ts";
 import { type AllocationStatus, causeTitleOf, explainsState } from "#rules/allocation/allocation-status.ts";
@@ -18,11 +18,13 @@ const MAX_FLEETS = 8;
 
 type Context = Pick<ViewContext, "cache" | "now" | "isLocal" | "commandPrefix"> & {
   readonly query: { readonly namespace: string };
+  /** Changes the requests that count. */
+  readonly requests?: DiagnoseOptions["requests"];
 };
 
 /** With `fleet`, it is that of a cluster in which it is the only one. */
 export function diagnosisOf(context: Context, ends: readonly ServerEnd[], fleet?: Fleet): Diagnosis {
-  const { cache, query } = context;
+  const { cache, query, requests: change = (all) => all } = context;
   const { namespace } = query;
   const own = <T extends KubeObject>(source: Source<T>): readonly T[] =>
     source.in(namespace).filter((each) => !fleet || fleetKey(each) === objectKey(fleet));
@@ -44,7 +46,7 @@ export function diagnosisOf(context: Context, ends: readonly ServerEnd[], fleet?
   // The servers that have failed and still exist may have no record.
   const current = objects.servers.flatMap(({ metadata }) => cache.ends.serverEnd(metadata.uid ?? "") ?? []);
   const endings = [...new Map([...ends, ...current].map((each) => [each.ending.gameServerUID, each])).values()];
-  const requests = (all?: readonly Requests[]) => all?.filter((each) => isAbout(each, namespace, fleet));
+  const requests = (all?: readonly Requests[]) => change(all?.filter((each) => isAbout(each, namespace, fleet)));
   return diagnose(objects, { ...checks, hostProblems }, { ...context, endings, requests });
 }
 
@@ -65,6 +67,7 @@ export function answerOf({ state, summary, causes, fleets }: AllocationStatus, k
     .filter((cause) => !key || cause.fleets.includes(key))
     .map(({ fleets, message, ...cause }) => ({
       ...cause,
+      key: `${cause.reason} ${fleets[0]}`,
       message: shorten(message),
       affectsFleets: explainsState(fleets, state),
     }));

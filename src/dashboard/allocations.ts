@@ -13,17 +13,21 @@ import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts"
 import { apiVersionOf } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
+import { causeOfRefused, ONLY_JOINS, withRefused } from "#diagnosis/allocations/refused-request.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decoding } from "#net/http/body-text.ts";
 import { withPlainMessage } from "#operations/allocation-failure.ts";
+import { hasParameters } from "#rules/allocation/parameters.ts";
+import { targetOf } from "#rules/allocation/recent-requests.ts";
 import { withMatchId } from "#rules/allocation/request-match-id.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
 import type { Allocation, DryRun } from "./allocation-protocol.ts";
+import { diagnosisOf } from "./allocation-status.ts";
 import { MATCH_HAS_ENDED, previewKey } from "./key-preview.ts";
 import type { Backend } from "./options.ts";
 import { explainSelection, type Selection } from "./selection.ts";
 import { toYaml } from "./server-page.ts";
-import { addressesOf, refOf } from "./summaries.ts";
+import { addressesOf, refOf, shorten } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
 
 const MAX_EXAMPLES = 10;
@@ -35,7 +39,8 @@ const GATES = featureGates({ CountsAndLists: true, PlayerAllocationFilter: true 
  * Evaluates the request's selectors against the cache, because a cluster that does not support `dryRun` on allocations
  * ignores the parameter and allocates.
  */
-export async function dryRun({ caches, curl, transport }: Backend, body: JsonObject): Promise<DryRun> {
+export async function dryRun(backend: Backend, body: JsonObject): Promise<DryRun> {
+  const { caches, curl, transport } = backend;
   const request = parseRequest(body);
   const { namespace } = refOf(request);
   const cache = caches.for(namespace);
@@ -44,13 +49,16 @@ export async function dryRun({ caches, curl, transport }: Backend, body: JsonObj
     throw servers.error ?? statusError("ServiceUnavailable", "The game servers are still loading");
   const candidates = servers.in(namespace).toSorted(byName);
   const { spec = {} } = withMatchId(convertSelectors(defaultAllocation(request, GATES)));
-  const ofKey = spec.idempotencyKey ? await previewKey(transport, request) : {};
+  const { unknown, ...ofKey } = spec.idempotencyKey || hasParameters(spec) ? await previewKey(transport, request) : {};
   const { selectors, used, eligibility, refusal }: Selection =
     ofKey.runningOn || ofKey.refusal
       ? { selectors: [] }
       : explainSelection(spec, candidates, GATES, cache.eligibility());
   const examples = (some: readonly GameServer[]): string[] =>
     some.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
+  // The diagnosis does not see the parameters, so it would blame the fleet for wrong ones.
+  const isExplained =
+    used !== undefined || refusal || ofKey.runningOn || ofKey.refusal || (unknown && hasParameters(spec));
   return {
     yaml: toYaml(request),
     curl: await curl(stringifyJson(allocatorRequest(request))),
@@ -58,6 +66,8 @@ export async function dryRun({ caches, curl, transport }: Backend, body: JsonObj
     used,
     refusal,
     ...ofKey,
+    unknown: spec.idempotencyKey ? unknown : undefined,
+    cause: isExplained ? undefined : causeOf(backend, namespace, request.spec ?? {}),
     ...(eligibility?.rank === "LastResort" && { lastResort: eligibility.reason }),
     selectors: selectors.map(({ clauses, matched }) => ({
       candidates: candidates.length,
@@ -66,6 +76,17 @@ export async function dryRun({ caches, curl, transport }: Backend, body: JsonObj
       examples: examples(matched),
     })),
   };
+}
+
+/** What `stadion allocate` would name. */
+function causeOf(backend: Backend, namespace: string, spec: GameServerAllocationSpec): DryRun["cause"] {
+  if (targetOf(spec).selectors.length === 0) return { message: ONLY_JOINS, advice: "" };
+  const { caches, clock, commandPrefix, isLocal = false } = backend;
+  const now = clock.now();
+  const requests = withRefused({ namespace, outcome: "NoServer", now }, spec);
+  const context = { cache: caches.for(namespace), query: { namespace }, now, isLocal, commandPrefix, requests };
+  const cause = causeOfRefused(diagnosisOf(context, []).allocations);
+  return cause && { message: shorten(cause.message), advice: cause.advice, command: cause.command };
 }
 
 export async function allocate({ transport }: Backend, body: JsonObject): Promise<Allocation> {

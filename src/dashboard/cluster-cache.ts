@@ -41,7 +41,9 @@ import { addTransition } from "./timelines.ts";
 import { followUsage } from "./usage.ts";
 
 export const MAX_NAMESPACE_CACHES = 16;
-const PROBE_MS = 10_000;
+/** Together, they make a silent cluster show within 15 seconds. */
+const PROBE_PAUSE_MS = 4000;
+const PROBE_TIMEOUT_MS = 10_000;
 
 /** Covers one namespace, or all of them. Runs until `stop`. */
 export class ClusterCache {
@@ -204,18 +206,17 @@ export class ClusterCache {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const request = new AbortController();
-      let pending = true;
-      const onSettled = (): void => {
-        if (request.signal.aborted) return;
-        pending = false;
-        // Reopening the watches either catches up or reports the new error.
-        if (this.#silence) for (const { informer } of this.#sources) informer.reconnect();
-        this.#silence = undefined;
-      };
-      client.list(GAMESERVERS, { namespace, limit: 1, signal: request.signal }).then(onSettled, onSettled);
-      await this.#clock.sleep(PROBE_MS, signal).catch(() => {});
-      if (pending) this.#silence = new Error("API server is not responding");
+      const answered = client.list(GAMESERVERS, { namespace, limit: 1, signal: request.signal }).then(
+        () => true,
+        () => true,
+      );
+      const timeout = this.#clock.sleep(PROBE_TIMEOUT_MS, AbortSignal.any([signal, request.signal])).catch(() => {});
+      const hasAnswered = await Promise.race([answered, timeout]);
+      // Reopening the watches either catches up or reports the new error.
+      if (hasAnswered && this.#silence) for (const { informer } of this.#sources) informer.reconnect();
+      this.#silence = hasAnswered ? undefined : new Error("API server is not responding");
       request.abort();
+      if (hasAnswered) await this.#clock.sleep(PROBE_PAUSE_MS, signal).catch(() => {});
     }
   }
 

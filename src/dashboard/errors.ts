@@ -1,17 +1,28 @@
 /** Words errors for the page. */
-import { statusError } from "#api/meta/status.ts";
-import { describeApiFailure } from "#kube/api-failure.ts";
+
+import { isForbidden, isRejected, StatusError, statusError } from "#api/meta/status.ts";
+import { plainMessageOf } from "#kube/api-failure.ts";
 import { TransportError } from "#kube/transport/transport.ts";
-import { messageOf } from "#runtime/describe-error.ts";
+import { errorInfoIn } from "#operations/allocation-failure.ts";
 
-/** The system's error for a stopped local cluster would only name a missing socket file. */
-export const explain = (error: unknown): string =>
-  (error instanceof TransportError && describeApiFailure(error)) || messageOf(error);
+export const explain: (error: unknown) => string = plainMessageOf;
 
-export function explainLostWrite(error: unknown): never {
-  if (!(error instanceof TransportError)) throw error;
+/** Says whether a write that failed has changed nothing, or may have taken effect. */
+export function explainFailedWrite(error: unknown): never {
+  if (isForbidden(error))
+    throw statusError(
+      "Forbidden",
+      `The cluster does not allow you to do this. Nothing was changed. (${error.message})`,
+    );
+  if (!mayHaveWorked(error)) throw error;
   throw statusError(
     "ServiceUnavailable",
-    `The cluster did not respond (${explain(error)}). Check whether the change took effect before you retry.`,
+    `The cluster did not confirm this, so the result is unknown. Check it before you try again. (${explain(error)})`,
   );
+}
+
+function mayHaveWorked(error: unknown): boolean {
+  const reason = errorInfoIn(error)?.reason;
+  if (error instanceof StatusError) return reason ? reason === "OUTCOME_UNKNOWN" : !isRejected(error);
+  return error instanceof TransportError || (error instanceof DOMException && error.name === "TimeoutError");
 }

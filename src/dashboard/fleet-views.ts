@@ -19,12 +19,12 @@ import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import { answerOf, diagnosisOf, problemPage } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { clusterRows } from "./clusters.ts";
 import { leavingNodes, nodeNotices } from "./departures.ts";
 import { type EndedServer, failedMatches, groupEndings } from "./endings.ts";
+import { explain } from "./errors.ts";
 import {
   type AutoscalerSummary,
   type Counts,
@@ -41,7 +41,7 @@ import {
   type Version,
   type View,
 } from "./protocol.ts";
-import { revisionRows, summarizeRollout } from "./rollouts.ts";
+import { heldSet, revisionRows, summarizeRollout } from "./rollouts.ts";
 import { indexOf } from "./search.ts";
 import { drainOf } from "./server-drain.ts";
 import { groupRow } from "./server-rows.ts";
@@ -141,9 +141,10 @@ export function fleetView(context: ViewContext): View {
   );
   const history = rollout && historyOf(fleet);
   const revisions = revisionsOf(fleet, history?.lister.list() ?? []);
+  const row = fleetRow(cache, fleet, health);
   return {
     type: "fleet",
-    fleet: fleetRow(cache, fleet, health),
+    fleet: row,
     answer: answerOf({ ...health.allocations, state, summary }, key),
     scheduling: fleet.spec.scheduling ?? "Packed",
     strategy: fleet.spec.strategy?.type ?? "RollingUpdate",
@@ -154,7 +155,7 @@ export function fleetView(context: ViewContext): View {
     versions: versionsOf(cache, fleet, revisions, health.eligibilityOf).slice(0, PAGE_SIZE),
     rollout,
     revisions: {
-      items: revisionRows(fleet, revisions, context.images?.() ?? {}),
+      items: revisionRows(fleet, revisions, context.images?.() ?? {}, row.waitingImage !== undefined),
       unavailable: history && whyUnavailable(history),
     },
     rolloutNote: conditionWith(fleet, "ServersInUse", "NewServersNotReady")?.message,
@@ -168,7 +169,7 @@ export function fleetView(context: ViewContext): View {
 function whyUnavailable({ error, informer }: Source<KubeObject>): string | undefined {
   if (isForbidden(error)) return "History and rollback need permission to list and watch controllerrevisions.";
   if (informer.synced) return undefined;
-  return error ? `The history cannot be read: ${messageOf(error)}` : "Loading…";
+  return error ? `The history cannot be read: ${explain(error)}` : "Loading…";
 }
 
 const autoscalerOf = (cache: ClusterCache, fleet: Fleet, now: number): FleetAutoscaler | undefined =>
@@ -179,14 +180,16 @@ function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
   const { revision, stableGameServerSet } = fleet.status?.rollout ?? {};
   const fallback = fallbackRevision(fleet);
   const stable = cache.sets.lister.get(`${fleet.metadata.namespace}/${stableGameServerSet}`);
+  const held = heldSet(fleet, cache.sets.lister.byIndex("fleet", objectKey(fleet)));
   return {
     ...refOf(fleet),
     desired: fleet.spec.replicas ?? 0,
     counts,
     ...(fallback === undefined
-      ? { image: imageOf(fleet.spec.template.spec), revision }
+      ? { image: imageOf((held ?? fleet).spec.template.spec), revision }
       : { image: stable ? imageOf(stable.spec.template.spec) : "", revision: fallback }),
     ...(stable && servingRevision(fleet, [stable]) !== undefined && { role: "serving" }),
+    waitingImage: held && imageOf(fleet.spec.template.spec),
     cause: causeTitleOf(health.allocations, refOf(fleet)),
     autoscaler: autoscalerOf(cache, fleet, health.now)?.spec.policy.type,
     failedMatches: health.failedByFleet.get(objectKey(fleet))?.length ?? 0,
@@ -221,14 +224,15 @@ function versionsOf(
     cache.servers.lister.byIndex("fleet", key),
     ({ metadata }) => metadata.labels?.[GAMESERVERSET_LABEL],
   );
-  return cache.sets.lister
-    .byIndex("fleet", key)
+  const sets = cache.sets.lister.byIndex("fleet", key);
+  const released = (heldSet(fleet, sets) ?? fleet).spec.template;
+  return sets
     .toSorted((a, b) => createdAt(b) - createdAt(a))
     .map(({ metadata: { name = "" }, spec: { template } }) => ({
       name,
       image: imageOf(template.spec),
       revision: revisionWith(revisions, template)?.number,
-      current: semanticEqual(template, fleet.spec.template),
+      current: semanticEqual(template, released),
       counts: countPhases(bySet.get(name) ?? [], eligibilityOf),
     }))
     .filter(({ current, counts }) => current || total(counts) > 0)

@@ -1,13 +1,14 @@
-/** What the idempotency key or match ID of a request would get. Only the cluster's allocator knows that. */
+/** What the idempotency key or match ID of a request would get, and whether its launch parameters are valid. Only the cluster's allocator knows that. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { isInvalid } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
-import { errorInfoIn } from "#operations/allocation-failure.ts";
+import { errorInfoIn, withPlainMessage } from "#operations/allocation-failure.ts";
 import { callMatches } from "#operations/match-calls.ts";
-import { messageOf } from "#runtime/describe-error.ts";
 import type { DryRun } from "./allocation-protocol.ts";
+import { explain } from "./errors.ts";
 
 const TIMEOUT_MS = 5000;
 /** The address may have another match by now. */
@@ -33,7 +34,8 @@ export async function previewKey(
     if (status?.ended) return { refusal: MATCH_HAS_ENDED };
     return status?.replayed ? { runningOn: status.gameServerName } : {};
   } catch (error) {
-    return errorInfoIn(error)?.reason === "KEY_REUSED" ? { refusal: messageOf(error) } : { unknown: messageOf(error) };
+    const isRefused = isInvalid(error) || errorInfoIn(error)?.reason === "KEY_REUSED";
+    return isRefused ? { refusal: explain(withPlainMessage(error)) } : { unknown: explain(error) };
   }
 }
 

@@ -34,6 +34,8 @@ export interface FleetRow extends Ref {
   readonly revision?: number;
   /** Set if that is not the current revision. */
   readonly role?: "serving";
+  /** Set while a pause holds back a change of its template: the image after that change. */
+  readonly waitingImage?: string;
   /** Its autoscaler's policy. */
   readonly autoscaler?: string;
   /** The known failed matches of the last day. */
@@ -203,6 +205,8 @@ export interface RolloutSummary {
   readonly paused: boolean;
   /** Identifies the revision and step. A promote or abort sends it back, and fails if it has changed. */
   readonly position: string;
+  /** Identifies the fleet's template. A rollback or resume sends it back in the same way. */
+  readonly template: string;
   readonly canPromote: boolean;
   readonly canAbort: boolean;
   readonly canary?: Canary;
@@ -235,6 +239,8 @@ export interface RevisionRow {
   readonly outcome?: "Stable" | "Blocked" | "Aborted" | "Undone" | "Failed";
   /** Why a rollback to it is risky. */
   readonly warning?: string;
+  /** The name of the revision that had the number before this one's. It has a later number if it was released again. */
+  readonly replaced?: string;
   /** A rollback goes here by default. */
   readonly previous: boolean;
 }
@@ -275,7 +281,7 @@ export interface AutoscalerSummary {
 export type RequestRow = FleetRequests & { readonly uid: string; readonly title?: string };
 
 export interface Answer extends Pick<AllocationStatus, "state" | "summary"> {
-  readonly causes: Page<Omit<Cause, "fleets"> & { readonly affectsFleets: boolean }>;
+  readonly causes: Page<Omit<Cause, "fleets"> & { readonly key: string; readonly affectsFleets: boolean }>;
   /** Those with requests or a cause. */
   readonly fleets: Page<RequestRow>;
 }

@@ -10,7 +10,14 @@ import { runsInPlace } from "#operations/images.ts";
 import type { UndoProblem } from "#operations/lost-builds.ts";
 import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout, undoWarning } from "#operations/rollout.ts";
 import { undoProblems } from "#operations/undo-problems.ts";
-import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } from "#rules/fleet/rollout.ts";
+import {
+  fallbackRevision,
+  hasTemplateOf,
+  previousRevision,
+  type Revision,
+  templateHash,
+  whyNotApplicable,
+} from "#rules/fleet/rollout.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
@@ -35,10 +42,17 @@ export function summarizeRollout(fleet: Fleet, sets: readonly GameServerSet[]): 
     serving: servingRevision(fleet, sets),
     paused: spec.paused === true,
     position: positionOf(fleet),
+    template: templateHash(spec.template),
     canPromote: whyNotApplicable(fleet, "promote") === undefined,
     canAbort: whyNotApplicable(fleet, "abort") === undefined,
     canary: canary && !isFinished ? { ...canary, steps, maxFailurePercent } : undefined,
   };
+}
+
+/** If a pause holds back a change of the fleet's template: the set whose template is still the current one. */
+export function heldSet(fleet: Fleet, sets: readonly GameServerSet[]): GameServerSet | undefined {
+  const current = sets.find(({ metadata }) => metadata.name === fleet.status?.rollout?.gameServerSet);
+  return fleet.spec.paused && current && !hasTemplateOf(fleet, current) ? current : undefined;
 }
 
 function positionOf({ status }: Fleet): string {
@@ -47,7 +61,13 @@ function positionOf({ status }: Fleet): string {
 }
 
 /** Newest first. */
-export function revisionRows(fleet: Fleet, revisions: readonly Revision[], images: ImageMap): RevisionRow[] {
+export function revisionRows(
+  fleet: Fleet,
+  revisions: readonly Revision[],
+  images: ImageMap,
+  isHeld: boolean,
+): RevisionRow[] {
+  const names = new Map(revisions.flatMap((each) => [each.number, ...each.formerNumbers].map((n) => [n, each.name])));
   const previous = previousRevision(fleet, revisions, runsInPlace(images, fleet));
   return revisions
     .slice(-PAGE_SIZE)
@@ -61,21 +81,26 @@ export function revisionRows(fleet: Fleet, revisions: readonly Revision[], image
       previous: revision === previous,
       outcome: revision.outcome,
       warning: undoWarning(fleet, revision),
+      replaced: names.get(revision.number - 1),
       ...rolesOf(fleet, revision),
+      ...(isHeld && { current: revision.number === fleet.status?.rollout?.revision }),
     }));
 }
 
-/** What changes from the revision named `from`, or without it from the fleet's template, to the one named `to`. */
+/** What changes from the revision named `from` to the one named `to`. The fleet's template takes the place of a missing one. */
 export async function templateDiff(backend: Backend, body: JsonObject): Promise<TemplateDiff> {
   const fleet = await readFleet(backend, body);
   const revisions = await listRevisions(backend.client, fleet);
-  const to = revisionNamed(revisions, "to", body);
+  const to = body.to === undefined ? undefined : revisionNamed(revisions, "to", body);
   const from = body.from === undefined ? fleet.spec : revisionNamed(revisions, "from", body);
   const yaml = ({ template }: Pick<Revision, "template">): string =>
     stringify(template, { version: "1.1", lineWidth: 0, sortMapEntries: true, aliasDuplicateObjects: false });
-  const patch = structuredPatch("", "", yaml(from), yaml(to), "", "", { context: 3, timeout: MAX_DIFF_MS });
+  const patch = structuredPatch("", "", yaml(from), yaml(to ?? fleet.spec), "", "", {
+    context: 3,
+    timeout: MAX_DIFF_MS,
+  });
   const lines = (patch?.hunks ?? []).flatMap((hunk, position) => (position > 0 ? [" …", ...hunk.lines] : hunk.lines));
-  const problems = body.from === undefined ? await undoProblems(backend, fleet, revisions, to) : [];
+  const problems = to && body.from === undefined ? await undoProblems(backend, fleet, revisions, to) : [];
   return {
     lines: lines.slice(0, MAX_DIFF_LINES).map(shorten),
     truncated: !patch || lines.length > MAX_DIFF_LINES,
@@ -112,8 +137,15 @@ async function decide(backend: Backend, body: JsonObject, request: "promote" | "
 async function readFleet({ client }: Backend, body: JsonObject): Promise<Fleet> {
   const { namespace, name, uid } = targetOf(body);
   const fleet = await client.get(FLEETS, namespace, name);
-  if (fleet.metadata.uid !== uid) throw statusError("Conflict", `Fleet ${name} was deleted and created again.`);
+  requireSameFleet(fleet, uid);
+  // The dialog has shown what this template would become, or replace.
+  if (body.template !== undefined && body.template !== templateHash(fleet.spec.template))
+    throw statusError("Conflict", "The fleet's template has changed. Close this dialog and review the new state.");
   return fleet;
+}
+
+export function requireSameFleet({ metadata }: Fleet, uid: string): void {
+  if (metadata.uid !== uid) throw statusError("Conflict", `Fleet ${metadata.name} was deleted and created again.`);
 }
 
 /** By name, because a template's number changes when it is released again. */

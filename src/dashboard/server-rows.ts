@@ -14,6 +14,7 @@ import type { EndedServer, EndingGroup } from "./endings.ts";
 import { namesInLabels, namesOf, shortNames } from "./match-names.ts";
 import { isReplaced } from "./match-rows.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
+import { heldSet } from "./rollouts.ts";
 import { drainOf } from "./server-drain.ts";
 import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
@@ -54,7 +55,7 @@ export function serverRows(
 }
 
 function roleOf(set: GameServerSet, fleet: Fleet): ServerRow["role"] {
-  const isCurrent = semanticEqual(set.spec.template, fleet.spec.template);
+  const isCurrent = semanticEqual(set.spec.template, (heldSet(fleet, [set]) ?? fleet).spec.template);
   if (fallbackRevision(fleet) === undefined) return isCurrent ? undefined : "old";
   const { abort } = fleet.status?.rollout ?? {};
   if (servingRevision(fleet, [set]) !== undefined) return "serving";

@@ -19,7 +19,7 @@ import { Access, checkOrigin, SECURITY_HEADERS } from "./access.ts";
 import { ACTIONS } from "./actions.ts";
 import { dryRun } from "./allocations.ts";
 import { ClusterCaches } from "./cluster-cache.ts";
-import { explain, explainLostWrite } from "./errors.ts";
+import { explain, explainFailedWrite } from "./errors.ts";
 import { readMatchLog } from "./match-log.ts";
 import type { Backend, DashboardOptions } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
@@ -82,7 +82,7 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
     const action = ACTIONS.get(route);
     if (!action) return pageNotFound;
     if (options.readOnly) throw statusError("Forbidden", "The dashboard was started with --read-only");
-    return json((await action(backend, await readJson(request)).catch(explainLostWrite)) ?? {});
+    return json((await action(backend, await readJson(request)).catch(explainFailedWrite)) ?? {});
   };
   server.on("request", (request, response) => {
     const closed = new AbortController();

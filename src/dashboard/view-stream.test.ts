@@ -21,8 +21,10 @@ test("a page that stays open shows the same as a new one, also after its objects
     const page = { query, view: undefined as Frame["view"] | undefined, close: () => closed.abort() };
     onTestFinished(page.close);
     void (async () => {
-      for await (const event of streamView(backend, parseViewQuery(new URLSearchParams(query)), closed.signal))
-        page.view = JSON.parse(Buffer.from(event).toString().slice("data: ".length)).view;
+      for await (const event of streamView(backend, parseViewQuery(new URLSearchParams(query)), closed.signal)) {
+        const text = Buffer.from(event).toString();
+        if (text.startsWith("data: ")) page.view = JSON.parse(text.slice("data: ".length)).view;
+      }
     })();
     return page;
   };

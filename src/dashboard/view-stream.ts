@@ -12,6 +12,7 @@ import type { ListOptions } from "#kube/client.ts";
 import { revisionSelector } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { ownClusterName } from "./clusters.ts";
+import { explain } from "./errors.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
 import { matchesView, matchView } from "./match-views.ts";
 import type { Backend } from "./options.ts";
@@ -23,6 +24,8 @@ import { refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 
 const REFRESH_MS = 500;
+/** Lets the page tell a quiet cluster from a lost connection. */
+const HEARTBEAT_MS = 2000;
 
 type Selectors = Pick<ListOptions, "namespace" | "fieldSelector" | "labelSelector">;
 
@@ -50,6 +53,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     images: backend.isLocal ? () => readImageMap(watch(CONFIG_MAPS, IMAGE_MAP).lister.list()[0]) : undefined,
   };
 
+  let sentAt = clock.monotonic();
   for (let sent = ""; !signal.aborted;) {
     const { restricted } = caches;
     const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
@@ -74,7 +78,10 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
       watches.delete(key);
     }
     const json = JSON.stringify(frame);
-    if (json !== sent) yield Buffer.from(`data: ${json}\n\n`);
+    if (json !== sent || clock.monotonic() - sentAt >= HEARTBEAT_MS) {
+      yield Buffer.from(json === sent ? ":\n\n" : `data: ${json}\n\n`);
+      sentAt = clock.monotonic();
+    }
     sent = json;
     const pause = clock.sleep(REFRESH_MS, signal).catch(() => {});
     await (frame.view.type !== "loading" ? pause : Promise.race([pause, cache.settled]));
@@ -91,7 +98,7 @@ function buildView(context: ViewContext): View {
         type: "unavailable",
         message: "This cluster has no GameServer resource. Install Stadion or Agones on it.",
       };
-    return { type: isForbidden(error) ? "forbidden" : "unavailable", message: messageOf(error) };
+    return { type: isForbidden(error) ? "forbidden" : "unavailable", message: explain(error) };
   }
   switch (query.view) {
     case "overview":

@@ -4,6 +4,7 @@ import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-inf
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { CANNOT_SAVE } from "#api/meta/store-failure.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { causeOfRefused, ONLY_JOINS, withRefused } from "#diagnosis/allocations/refused-request.ts";
 import { listObjects } from "#diagnosis/allocations/snapshot.ts";
 import { runChecks } from "#diagnosis/checks.ts";
 import { diagnoseCheckingUndos } from "#diagnosis/diagnose.ts";
@@ -54,31 +55,17 @@ async function localCause(
   outcome: RequestKind["outcome"],
 ): Promise<string[]> {
   const { fleet, selectors } = targetOf(spec);
-  if (outcome === "NoServer" && selectors.length === 0)
-    return ["Cause: The request only joins a running match, and none that it selects takes players."];
+  if (outcome === "NoServer" && selectors.length === 0) return [`Cause: ${ONLY_JOINS}`];
   const scope = { namespaces: [namespace], fleet: selectors.length === 1 ? fleet : undefined };
   const objects = await listObjects(connection.client, scope).catch(() => {});
   if (!objects) return [];
   const now = clock.now();
-  const multiCluster = spec.multiClusterSetting?.enabled;
-  const request = {
-    namespace,
-    fleet,
-    selectors,
-    outcome,
-    multiCluster,
-    count: 1,
-    latest: 1,
-    isWaiting: false,
-    lastAt: now,
-  };
   const source = sourceOf(session, connection);
   const { allocations } = await diagnoseCheckingUndos(source, objects, await runChecks(source, objects), {
     now,
-    // Other requests are evidence, but their causes must not come first.
-    requests: (others = []) => [request, ...others.map((each) => ({ ...each, count: 0, latest: 0 }))],
+    requests: withRefused({ namespace, outcome, now }, spec),
   });
-  const cause = allocations.causes.find(({ requests }) => requests > 0);
+  const cause = causeOfRefused(allocations);
   // The error already says that.
   if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));

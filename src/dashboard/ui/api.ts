@@ -4,6 +4,8 @@ import type { Frame } from "../protocol.ts";
 import { queryString, type Route } from "./route.ts";
 
 const RETRY_MS = 1500;
+/** Several of the view's heartbeats. */
+const MAX_SILENCE_MS = 9000;
 
 export class ApiError extends Error {
   /** 0 if there was no response. */
@@ -17,13 +19,15 @@ export class ApiError extends Error {
 
 async function request(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(`/api/${path}`, init).catch(() => Promise.reject(new ApiError(0)));
-  if (!response.ok) throw new ApiError(response.status, (await response.json()).message);
+  if (!response.ok) throw new ApiError(response.status, (await bodyOf<Error>(response)).message);
   return response;
 }
 
+const bodyOf = <T>(response: Response): Promise<T> => response.json().catch(() => Promise.reject(new ApiError(0)));
+
 export async function post<T>(path: string, body: object): Promise<T> {
   const headers = { "content-type": "application/json" };
-  return (await request(path, { method: "POST", headers, body: JSON.stringify(body) })).json();
+  return bodyOf(await request(path, { method: "POST", headers, body: JSON.stringify(body) }));
 }
 
 interface StreamHandlers {
@@ -31,6 +35,8 @@ interface StreamHandlers {
   open(): (text: string) => void;
   /** Without an error if the stream ended normally. */
   close(error?: ApiError): void;
+  /** For a stream with a heartbeat: a connection that is silent for this long counts as lost. */
+  readonly maxSilenceMs?: number;
 }
 
 /**
@@ -39,11 +45,25 @@ interface StreamHandlers {
  */
 export function follow(path: string, handlers: StreamHandlers): () => void {
   let connection = new AbortController();
-  const read = async (signal: AbortSignal): Promise<undefined> => {
-    const reader = (await request(path, { signal })).body!.pipeThrough(new TextDecoderStream()).getReader();
-    const consume = handlers.open();
-    for (let chunk = await reader.read(); !chunk.done && !signal.aborted; chunk = await reader.read())
-      consume(chunk.value);
+  const read = async (stopped: AbortSignal): Promise<undefined> => {
+    const silence = new AbortController();
+    const signal = AbortSignal.any([stopped, silence.signal]);
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const expectMore = (): void => {
+      clearTimeout(timer);
+      if (handlers.maxSilenceMs) timer = setTimeout(() => silence.abort(new ApiError(0)), handlers.maxSilenceMs);
+    };
+    try {
+      expectMore();
+      const reader = (await request(path, { signal })).body!.pipeThrough(new TextDecoderStream()).getReader();
+      const consume = handlers.open();
+      for (let chunk = await reader.read(); !chunk.done && !signal.aborted; chunk = await reader.read()) {
+        expectMore();
+        consume(chunk.value);
+      }
+    } finally {
+      clearTimeout(timer);
+    }
   };
   const restart = async (): Promise<void> => {
     connection.abort();
@@ -74,6 +94,10 @@ export interface Live {
   readonly error?: ApiError;
 }
 
+/** Why the frame is only the last known state. Undefined while it is live, and if the server has refused the request. */
+export const outageOf = ({ frame, error }: Live): string | undefined =>
+  error ? (error.status === 0 ? error.message : undefined) : frame?.disconnected;
+
 /** Stays the same while only filters change. */
 export const subjectOf = ({ view, namespace, name, uid }: Route): string => queryString({ view, namespace, name, uid });
 
@@ -91,12 +115,13 @@ export function useLive(route: Route): Live {
       return (text) => {
         const events = (partial + text).split("\n\n");
         partial = events.pop() ?? "";
-        const latest = events.at(-1);
+        const latest = events.findLast((event) => event.startsWith("data: "));
         if (latest) setLive({ subject, query, frame: JSON.parse(latest.slice("data: ".length)) });
       };
     };
     return follow(`view?${query}`, {
       open,
+      maxSilenceMs: MAX_SILENCE_MS,
       close: (error = new ApiError(0)) =>
         setLive(({ frame, ...last }) => ({
           ...last,

@@ -4,9 +4,11 @@ import { options, render, type VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
 import type { Frame } from "../protocol.ts";
-import { type Live, queryOf, subjectOf, useLive } from "./api.ts";
+import { type Live, outageOf, queryOf, subjectOf, useLive } from "./api.ts";
 import { Empty, Notice } from "./components/basics.tsx";
+import { Dialogs } from "./components/dialog.tsx";
 import { Sidebar, Toolbar } from "./components/shell.tsx";
+import { useKeptFocus } from "./focus.ts";
 import { AllocatePage } from "./pages/allocate.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
 import { FleetsPage } from "./pages/fleets.tsx";
@@ -16,16 +18,17 @@ import { OverviewPage } from "./pages/overview.tsx";
 import { RemovedServerPage } from "./pages/removed-server.tsx";
 import { ServerPage } from "./pages/server.tsx";
 import { ServersPage } from "./pages/servers.tsx";
+import { Stale } from "./request.ts";
 import { type Route, useRoute } from "./route.ts";
 import { useScroll } from "./scroll.ts";
 
 function App(): VNode {
   const route = useRoute();
   const live = useLive(route);
-  const { frame, error } = live;
+  const { frame } = live;
   const subject = subjectOf(route);
   const main = useRef<HTMLElement>(null);
-  const outage = error?.status === 0 ? error.message : !error && frame?.disconnected;
+  const outage = outageOf(live);
   useLayoutEffect(() => {
     const page = route.name ?? route.view.replace(/^./, (first) => first.toUpperCase());
     document.title = printable([page, frame?.cluster, "Stadion"].filter(Boolean).join(" · "));
@@ -34,6 +37,7 @@ function App(): VNode {
     if (frame && !document.activeElement?.closest(".toolbar")) main.current?.focus({ preventScroll: true });
   }, [subject]);
   useScroll(route, subject, live.query === queryOf(route));
+  useKeptFocus();
   return (
     <div class="app">
       <Sidebar route={route} onSkip={() => main.current?.focus()} />
@@ -41,7 +45,8 @@ function App(): VNode {
       <main ref={main} tabIndex={-1} class={outage ? "stale" : undefined}>
         {outage && (
           <Notice tone="error">
-            <strong>Disconnected.</strong> {outage}. This is the last known state. Reconnecting…
+            <strong>Disconnected.</strong> {outage}. This is the last known state, and actions are disabled.
+            Reconnecting…
           </Notice>
         )}
         {/* The overview begins with it anyway. */}
@@ -51,7 +56,11 @@ function App(): VNode {
             Some details are missing, because you may not list or watch {frame.forbidden.join(", ")}.
           </Notice>
         )}
-        <Content key={subject} route={route} live={live} />
+        <Stale.Provider value={!!outage}>
+          <Dialogs page={subject}>
+            <Content key={subject} route={route} live={live} />
+          </Dialogs>
+        </Stale.Provider>
       </main>
     </div>
   );

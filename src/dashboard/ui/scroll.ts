@@ -27,7 +27,7 @@ export function useScroll(route: Route, subject: string, isLoaded: boolean): voi
 }
 
 /** Identifies the current entry of the browser's history. */
-function entryId(): string {
+export function entryId(): string {
   if (history.state === null) history.replaceState(String(Math.random()), "");
   return history.state;
 }

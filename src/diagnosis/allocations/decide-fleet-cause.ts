@@ -294,7 +294,10 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
   // The refusals may be older than the fleet's size, so the advice depends only on the demand.
   const replicas = isSingle ? 1 : inUse + Math.max(1, inUse, waiting);
   if (replicas <= size)
-    return { ...finding, advice: `Its size of ${size} now leaves room. If it runs out again, add servers or an autoscaler` };
+    return {
+      ...finding,
+      advice: `Its size of ${size} now leaves room. If it runs out again, add servers or an autoscaler`,
+    };
   return {
     ...finding,
     advice: `It has no autoscaler. ${size <= 1 && replicas > 1 ? "Unless its game saves a single world," : "To"} add servers`,

@@ -71,7 +71,11 @@ test.each<[string, string, ReturnType<typeof crashes>[]]>([
   [
     "a failure that is older than five minutes",
     "3 of 3 crashed",
-    [crashes(1, ofSet(1, 1, [1, 1]), 310_000), crashes(2, ofSet(3, 3, [3, 3]), 99_000), crashes(1, ofSet(4, 4, [4, 4]), 60_000)],
+    [
+      crashes(1, ofSet(1, 1, [1, 1]), 310_000),
+      crashes(2, ofSet(3, 3, [3, 3]), 99_000),
+      crashes(1, ofSet(4, 4, [4, 4]), 60_000),
+    ],
   ],
   [
     "an older failure with another reason",

@@ -168,7 +168,12 @@ function fleetSample(endings: Sample["endings"], older: readonly Ending[], activ
 }
 
 /** Undefined if the set has no counts, or if its build is not to blame. */
-function setSample(endings: Sample["endings"], older: readonly Ending[], activity: Activity, now: number): Sample | undefined {
+function setSample(
+  endings: Sample["endings"],
+  older: readonly Ending[],
+  activity: Activity,
+  now: number,
+): Sample | undefined {
   const [last] = endings;
   const stored = last.recentMatches?.set;
   if (!stored || groupOf(commonest(endings)[0]) === "Disrupted") return undefined;

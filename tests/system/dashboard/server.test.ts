@@ -8,6 +8,7 @@ import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { DryRun } from "#dashboard/allocation-protocol.ts";
 import { MAX_DIFF_LINES } from "#dashboard/protocol.ts";
+import { TransportError } from "#kube/transport/transport.ts";
 import { pendingRequest } from "#rules/fleet/rollout.ts";
 import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -25,7 +26,7 @@ test("rejects a wrong token, a foreign Host or Origin, unknown routes and invali
   expect(await signIn(dashboard.launchUrl)).toMatch(/HttpOnly; SameSite=Strict/);
   expect(await signIn(dashboard.launchUrl)).toBeNull();
   expect((await fetch(dashboard.url)).headers.get("content-security-policy")).toContain("default-src 'none'");
-  const scale = { namespace: "default", name: "arena", replicas: 1 };
+  const scale = { namespace: "default", name: "arena", uid: "any", replicas: 1 };
   for (const [headers, status] of [
     [{ cookie: "" }, 401],
     [{ host: "other.invalid", origin: "http://other.invalid" }, 403],
@@ -117,6 +118,17 @@ test("rollout actions apply only to the fleet, revision and step that the page s
     status: 409,
     text: expect.stringContaining("is paused"),
   });
+});
+
+test.each([
+  [statusError("Forbidden", "cannot patch fleets/scale"), 403, "Nothing was changed"],
+  [statusError("Conflict", "it has changed"), 409, "it has changed"],
+  [statusError("InternalError", "etcd timed out"), 503, "result is unknown"],
+  [new TransportError("connect ENOENT api.sock"), 503, "result is unknown"],
+])("a write that fails with %s says whether it may have taken effect", async (error, status, text) => {
+  const { call } = await setUp({ before: ({ method }) => method === "PATCH" && Promise.reject(error) });
+  const scale = { namespace: "default", name: "arena", uid: "any", replicas: 1 };
+  expect(await call("/api/scale", scale)).toEqual({ status, text: expect.stringContaining(text) });
 });
 
 test("an allocation's request timeout exceeds its waitSeconds", async () => {

@@ -1,6 +1,6 @@
 /** Whether players are getting matches, the cause if they are not, and the recent requests of each fleet. */
 import type { VNode } from "preact";
-import { titleOf } from "#rules/allocation/allocation-status.ts";
+import { type Cause, titleOf } from "#rules/allocation/allocation-status.ts";
 import type { Answer, Frame, RequestRow } from "../../protocol.ts";
 import { formatNumber, plural } from "../format.ts";
 import { fleetHref } from "../route.ts";
@@ -46,36 +46,43 @@ export function FleetAnswer({ answer, frame }: Props): VNode | null {
   );
 }
 
+export const Remedy = ({
+  cause: { message, advice, command },
+  frame: { commandPrefix },
+}: {
+  cause: Pick<Cause, "message" | "advice" | "command">;
+  frame: Frame;
+}): VNode => (
+  <div class="measure">
+    <p>{message}</p>
+    {advice && <p>{advice}</p>}
+    {command && (
+      <div class="command">
+        <code>
+          {commandPrefix} {command}
+        </code>
+        <CopyButton text={`${commandPrefix} ${command}`} label="Copy command" />
+      </div>
+    )}
+  </div>
+);
+
 /** Only the main cause is expanded. */
-function Causes({ answer: { causes }, frame: { commandPrefix } }: Props): VNode | null {
+function Causes({ answer: { causes }, frame }: Props): VNode | null {
   const [main, ...others] = causes.items;
   if (!main) return null;
-  const remedy = ({ message, advice, command }: typeof main): VNode => (
-    <div class="measure">
-      <p>{message}</p>
-      <p>{advice}</p>
-      {command && (
-        <div class="command">
-          <code>
-            {commandPrefix} {command}
-          </code>
-          <CopyButton text={`${commandPrefix} ${command}`} label="Copy command" />
-        </div>
-      )}
-    </div>
-  );
   return (
     <div class="body measure">
       <h3>
         {!main.ongoing ? "Earlier" : main.affectsFleets ? "Cause" : "Warning"}: {titleOf(main)}
       </h3>
-      {remedy(main)}
-      {others.map((cause, index) => (
-        <details key={index}>
+      <Remedy cause={main} frame={frame} />
+      {others.map((cause) => (
+        <details key={cause.key}>
           <summary>
             {cause.ongoing ? "Also" : "Earlier"}: {titleOf(cause)}
           </summary>
-          {remedy(cause)}
+          <Remedy cause={cause} frame={frame} />
         </details>
       ))}
       {causes.total > causes.items.length && <p class="muted">{causes.total} causes in all.</p>}

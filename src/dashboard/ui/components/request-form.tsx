@@ -1,9 +1,11 @@
 /** The form that builds an allocation request. */
 
 import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { parseLabelSelector } from "#api/meta/label-selector-text.ts";
 import type { AllocateView } from "../../protocol.ts";
+import { Notice } from "./basics.tsx";
 
 interface SelectorForm {
   readonly fleet?: string;
@@ -19,7 +21,7 @@ export interface RequestForm {
   readonly scheduling?: string;
   readonly matchId?: string;
   readonly loadSeconds?: string;
-  readonly parameters?: ReadonlyMap<string, string>;
+  readonly parameters?: readonly (readonly [name: string, value: string])[];
   readonly labels?: string;
 }
 
@@ -28,7 +30,7 @@ export function manifestOf({
   selectors,
   scheduling,
   labels = "",
-  matchId,
+  matchId = "",
   loadSeconds = "",
   parameters,
 }: RequestForm): string {
@@ -40,9 +42,10 @@ export function manifestOf({
   });
   const metadata = added.length > 0 ? { labels: Object.fromEntries(added) } : undefined;
   const match = {
-    ...(matchId && { matchId }),
+    // A space at either end cannot be seen in the field.
+    ...(matchId.trim() && { matchId: matchId.trim() }),
     ...(loadSeconds && { loadSeconds: Number(loadSeconds) }),
-    ...(parameters?.size && { parameters: Object.fromEntries(parameters) }),
+    ...(parameters?.length && { parameters: Object.fromEntries(parameters) }),
   };
   return JSON.stringify({ spec: { selectors: selectors.map(selectorOf), scheduling, metadata, ...match } });
 }
@@ -56,7 +59,7 @@ function parseField(field: string, text: string): ReturnType<typeof parseLabelSe
 }
 
 function selectorOf(
-  { fleet, state = "Ready", labels = "", counter, list, available = "" }: SelectorForm,
+  { fleet, state = "Ready", labels = "", counter = "", list = "", available = "" }: SelectorForm,
   index: number,
 ): object {
   if (!/^\d{0,15}$/.test(available)) throw new Error(`Min. available must be a whole number, found "${available}"`);
@@ -66,8 +69,8 @@ function selectorOf(
     ...(fleet && { matchLabels: { [FLEET_LABEL]: fleet } }),
     ...(expressions.length > 0 && { matchExpressions: expressions }),
     gameServerState: state,
-    ...(counter && { counters: { [counter]: bounds } }),
-    ...(list && { lists: { [list]: bounds } }),
+    ...(counter.trim() && { counters: { [counter.trim()]: bounds } }),
+    ...(list.trim() && { lists: { [list.trim()]: bounds } }),
   };
 }
 
@@ -107,9 +110,35 @@ const Choice = ({
   </label>
 );
 
+/** The fleets and parameters since the form opened, in the order of their arrival. No choice or field moves or goes. */
+function useOffers({ fleets, parameters }: AllocateView): ReadonlyMap<string, ReadonlySet<string>> {
+  const { current: offers } = useRef(new Map<string, ReadonlySet<string>>());
+  for (const fleet of fleets) if (!offers.has(fleet)) offers.set(fleet, new Set());
+  for (const { fleet, names } of parameters) offers.set(fleet, new Set([...(offers.get(fleet) ?? []), ...names]));
+  return offers;
+}
+
+const isFor = ({ selectors }: RequestForm, fleet: string): boolean =>
+  selectors.some((each) => (each.fleet || fleet) === fleet);
+
+/** Says what the form asks for that the cluster does not have, as after a change while it was open. */
+export function OutdatedFields({ form, view }: { form: RequestForm; view: AllocateView }): VNode | null {
+  const declared = view.parameters.flatMap(({ fleet, names }) => (isFor(form, fleet) ? names : []));
+  const offers = useOffers(view);
+  const notes = [
+    ...form.selectors.flatMap(({ fleet = "" }) =>
+      offers.has(fleet) && !view.fleets.includes(fleet) ? `Fleet ${fleet} no longer exists.` : [],
+    ),
+    ...(form.parameters ?? []).flatMap(([name]) =>
+      declared.includes(name) ? [] : `The parameter ${name} is no longer declared.`,
+    ),
+  ];
+  return notes.length > 0 ? <Notice tone="warning">{[...new Set(notes)].join(" ")}</Notice> : null;
+}
+
 export function RequestFields({
   form,
-  view: { fleets, parameters },
+  view,
   onChange,
 }: {
   form: RequestForm;
@@ -117,18 +146,16 @@ export function RequestFields({
   onChange: (form: RequestForm) => void;
 }): VNode {
   const { selectors } = form;
-  const declaredFor = ({ selectors }: RequestForm): Set<string> =>
-    new Set(
-      parameters.flatMap(({ fleet, names }) =>
-        selectors.some((each) => (each.fleet || fleet) === fleet) ? names : [],
-      ),
-    );
-  const declared = [...declaredFor(form)];
+  const offers = useOffers(view);
+  const values = new Map(form.parameters);
+  const declaredFor = (some: RequestForm): string[] =>
+    [...offers].flatMap(([fleet, names]) => (isFor(some, fleet) ? [...names] : []));
+  const declared = [...new Set([...declaredFor(form), ...values.keys()])];
   const update = (changes: Partial<RequestForm>): void => {
     const next = { ...form, ...changes };
+    const lost = new Set(declaredFor(form)).difference(new Set(declaredFor(next)));
     // An empty field stands for the default. Another fleet may not have the parameter.
-    const given = [...(next.parameters ?? [])].filter(([name, value]) => value && declaredFor(next).has(name));
-    onChange({ ...next, parameters: new Map(given) });
+    onChange({ ...next, parameters: next.parameters?.filter(([name, value]) => value && !lost.has(name)) });
   };
   const bind = (index: number, field: keyof SelectorForm): Omit<FieldProps, "label"> => ({
     value: selectors[index]?.[field],
@@ -140,7 +167,7 @@ export function RequestFields({
         <fieldset key={index} class="stack">
           <legend>selectors[{index}]</legend>
           <div class="fields">
-            <Choice label="Fleet" options={["", ...fleets]} {...bind(index, "fleet")} />
+            <Choice label="Fleet" options={["", ...offers.keys()]} {...bind(index, "fleet")} />
             <Choice label="State" options={["Ready", "Allocated"]} {...bind(index, "state")} />
           </div>
           <Text label="Label selector" hint="key=value, key in (a, b)" {...bind(index, "labels")} />
@@ -189,8 +216,8 @@ export function RequestFields({
               key={name}
               label={name}
               hint="Default"
-              value={form.parameters?.get(name)}
-              onChange={(value) => update({ parameters: new Map(form.parameters).set(name, value) })}
+              value={values.get(name)}
+              onChange={(value) => update({ parameters: [...new Map(values).set(name, value)] })}
             />
           ))}
         </fieldset>

@@ -3,19 +3,18 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { FleetView, Ref, RevisionRow, TemplateDiff } from "../../protocol.ts";
 import { post } from "../api.ts";
-import { Action } from "./actions.tsx";
+import { FLEET_FACTS, fleetRef, fleetSubject } from "../subjects.ts";
 import { Age, Badge, Card, Notice, Scroller } from "./basics.tsx";
+import { Action, Confirmation } from "./dialog.tsx";
 import { Image } from "./status.tsx";
 
 export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boolean }): VNode {
-  const { namespace, name, uid } = view.fleet;
-  const fleet = { namespace, name, uid };
   const { items, unavailable } = view.revisions;
   return (
     <Card title="Revisions">
       {items.length === 0 && <p class="body muted">{unavailable ?? "No revisions are recorded yet."}</p>}
       <ul class="revisions">
-        {items.map((revision, index) => (
+        {items.map((revision) => (
           <li key={revision.name} class="measure">
             <div class="row spread">
               <div class="row">
@@ -35,17 +34,11 @@ export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boole
                 )}
               </div>
               {!readOnly && !revision.current && (
-                <RollBack
-                  small
-                  fleet={fleet}
-                  revision={revision}
-                  paused={view.rollout?.paused === true}
-                  label={`Roll back to ${revision.number}`}
-                />
+                <RollBack small view={view} revision={revision} label={`Roll back to ${revision.number}`} />
               )}
             </div>
             {revision.changeCause && <p class="muted">{revision.changeCause}</p>}
-            {items[index + 1] && <Changes fleet={fleet} from={items[index + 1] as RevisionRow} to={revision} />}
+            <Changes view={view} revision={revision} />
           </li>
         ))}
       </ul>
@@ -81,37 +74,47 @@ const OUTCOME_TONES = {
 export const Outcome = ({ revision }: { revision: RevisionRow | undefined }): VNode | null =>
   revision?.outcome ? <Badge tone={OUTCOME_TONES[revision.outcome]}>{revision.outcome}</Badge> : null;
 
-function Changes({ fleet, from, to }: { fleet: Ref; from: RevisionRow; to: RevisionRow }): VNode {
-  const [open, setOpen] = useState(false);
+/** What a release changed. Without the revision that it replaced, this compares it with the one before that, and says so. */
+function Changes({ view, revision }: { view: FleetView; revision: RevisionRow }): VNode | null {
+  const older = view.revisions.items.find(({ number }) => number < revision.number);
+  const latest = revision.replaced
+    ? { from: revision.replaced, title: `Changes since revision ${revision.number - 1}` }
+    : older && {
+        from: older.name,
+        title: `Difference from revision ${older.number}, which is not the one it replaced`,
+      };
+  // While it is open, it keeps comparing the same two revisions.
+  const [opened, setOpened] = useState<typeof latest>();
+  const shown = opened ?? latest;
+  if (!shown) return null;
   return (
-    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-      <summary>Changes since revision {from.number}</summary>
-      {open && <Diff key={from.name} fleet={fleet} from={from} to={to} />}
+    <details onToggle={({ currentTarget }) => setOpened(currentTarget.open ? shown : undefined)}>
+      <summary>{shown.title}</summary>
+      {opened && <Diff fleet={fleetRef(view)} from={opened.from} to={revision} />}
     </details>
   );
 }
 
 interface RollBackProps {
-  readonly fleet: Ref;
+  readonly view: FleetView;
   readonly revision: RevisionRow;
-  readonly paused: boolean;
   readonly label: string;
   readonly small?: boolean;
   readonly primary?: boolean;
 }
 
-/** Keeps the revision that the dialog opened with. */
-export function RollBack({ fleet, revision, paused, label, small, primary }: RollBackProps): VNode {
-  const [to, setTo] = useState(revision);
+export function RollBack({ view, revision: to, label, small, primary }: RollBackProps): VNode {
+  const fleet = fleetRef(view);
+  const { template, paused } = view.rollout ?? {};
   return (
     <Action
       small={small}
       primary={primary}
+      subject={fleetSubject(view, FLEET_FACTS.template, FLEET_FACTS.phase, FLEET_FACTS.paused)}
       label={label}
       title={`Roll ${fleet.name} back to revision ${to.number}?`}
       confirm="Roll back fleet"
-      onOpen={() => setTo(revision)}
-      run={(form) => post("roll-back", { ...fleet, to: to.name, force: form.has("force") })}
+      run={(form) => post("roll-back", { ...fleet, template, to: to.name, force: form.has("force") })}
     >
       {to.warning && (
         <Notice tone="warning">
@@ -131,29 +134,35 @@ export function RollBack({ fleet, revision, paused, label, small, primary }: Rol
 
 const LINE_TAGS: Readonly<Record<string, "ins" | "del">> = { "+": "ins", "-": "del" };
 
-/** Without `from`, it compares with the fleet's template, as a rollback would. */
-function useDiff(fleet: Ref, to: RevisionRow, from?: RevisionRow): TemplateDiff | Error | undefined {
+/** The fleet's template takes the place of a revision that is left out. `from` is a revision's name. */
+interface Comparison {
+  readonly fleet: Ref;
+  readonly from?: string;
+  readonly to?: RevisionRow;
+}
+
+function useDiff({ fleet, from, to }: Comparison): TemplateDiff | Error | undefined {
   const [diff, setDiff] = useState<TemplateDiff | Error>();
   useEffect(() => {
-    post<TemplateDiff>("diff", { ...fleet, from: from?.name, to: to.name }).then(setDiff, setDiff);
+    post<TemplateDiff>("diff", { ...fleet, from, to: to?.name }).then(setDiff, setDiff);
   }, []);
   return diff;
 }
 
 /** What a return to the revision does not restore. Nothing, if that cannot be read. */
 export function NotRestored({ fleet, to }: { fleet: Ref; to: RevisionRow }): VNode | null {
-  const diff = useDiff(fleet, to);
+  const diff = useDiff({ fleet, to });
   const text = !(diff instanceof Error) && [diff?.notRestorable, diff?.filesWarning].filter(Boolean).join(". Also, ");
   return text ? <Notice tone="warning">Warning: {text}.</Notice> : null;
 }
 
-function Diff({ fleet, from, to }: { fleet: Ref; from?: RevisionRow; to: RevisionRow }): VNode {
-  const diff = useDiff(fleet, to, from);
+export function Diff({ fleet, from, to }: Comparison): VNode {
+  const diff = useDiff({ fleet, from, to });
   if (!diff) return <p class="diff-note muted loading">Loading…</p>;
   if (diff instanceof Error) return <Notice tone="error">{diff.message}</Notice>;
   return (
     <>
-      <Scroller kind="diff" label={`Template changes to revision ${to.number}`}>
+      <Scroller kind="diff" label={to ? `Template changes to revision ${to.number}` : "Waiting template changes"}>
         <pre>
           {diff.lines.map((line, index) => {
             const Tag = LINE_TAGS[line.charAt(0)] ?? "span";
@@ -166,10 +175,7 @@ function Diff({ fleet, from, to }: { fleet: Ref; from?: RevisionRow; to: Revisio
       {diff.notRestorable && (
         <>
           <Notice tone="warning">This does not bring the revision back, because {diff.notRestorable}.</Notice>
-          <label class="check">
-            <input type="checkbox" name="force" required />
-            Restore only the template
-          </label>
+          <Confirmation name="force" label="Restore only the template" />
         </>
       )}
     </>

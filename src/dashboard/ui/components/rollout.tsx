@@ -1,13 +1,13 @@
 /** The cards that show a fleet's rollout and its canary, with the buttons that steer them. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
-import type { Canary, Fallback, FleetView, Ref, RevisionRow, RolloutSummary, Version } from "../../protocol.ts";
+import type { Canary, Fallback, FleetView, RolloutSummary, Version } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { formatDuration, formatNumber, plural } from "../format.ts";
 import { fleetHref, href } from "../route.ts";
-import { Action } from "./actions.tsx";
+import { FLEET_FACTS, fleetRef, fleetSubject } from "../subjects.ts";
 import { Age, Badge, Card, Notice, Table } from "./basics.tsx";
-import { NotRestored, Outcome, Role, RollBack } from "./revisions.tsx";
+import { Action } from "./dialog.tsx";
+import { Diff, NotRestored, Outcome, Role, RollBack } from "./revisions.tsx";
 import { CountsBar, describeCounts, Image, Meter } from "./status.tsx";
 
 const isStopped = ({ phase }: RolloutSummary): boolean => phase === "Blocked" || phase === "Aborted";
@@ -43,20 +43,12 @@ export function FallbackNotice({ fallbacks = [] }: { fallbacks: readonly Fallbac
 
 /** The default rollback. It is the main action while the current revision is rejected. */
 export function FallBack({ view, label }: { view: FleetView; label: (revision: number) => string }): VNode | null {
-  const { fleet, rollout, revisions } = view;
+  const { rollout, revisions } = view;
   const previous = revisions.items.find(({ number, previous }) =>
     rollout?.fallback === undefined ? previous : number === rollout.fallback,
   );
   if (!previous || !rollout) return null;
-  return (
-    <RollBack
-      primary={isStopped(rollout)}
-      fleet={{ namespace: fleet.namespace, name: fleet.name, uid: fleet.uid }}
-      revision={previous}
-      paused={rollout.paused}
-      label={label(previous.number)}
-    />
-  );
+  return <RollBack primary={isStopped(rollout)} view={view} revision={previous} label={label(previous.number)} />;
 }
 
 export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean }): VNode {
@@ -69,7 +61,6 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
   const stopped = rollout && isStopped(rollout);
   const note = rollout?.phase === "Progressing" ? rollout.message : rolloutNote;
   const rowOf = (number: number | undefined) => revisions.items.find((revision) => revision.number === number);
-  const target = { namespace: fleet.namespace, name: fleet.name, uid: fleet.uid };
   const rollBack = <FallBack view={view} label={() => "Roll back"} />;
   return (
     <Card title="Rollout" aside={strategy}>
@@ -82,6 +73,11 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
         )}
         {rollout?.paused && rollout.phase !== "Paused" && (
           <Notice tone="info">Paused. Template changes wait until you resume.</Notice>
+        )}
+        {fleet.waitingImage !== undefined && (
+          <Notice tone="warning">
+            A change of the template waits until you resume. Its image is <Image image={fleet.waitingImage} />.
+          </Notice>
         )}
         {versions.length > 0 && rollout?.fallback === undefined && (
           <p>
@@ -112,11 +108,11 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
         {rollout && !readOnly && (
           <div class="row">
             {stopped && rollBack}
-            {rollout.canPromote && !stopped && <Promote fleet={target} rollout={rollout} />}
-            <Pause fleet={target} rollout={rollout} />
-            {rollout.canAbort && <Abort fleet={target} rollout={rollout} stable={rowOf(rollout.stableRevision)} />}
+            {rollout.canPromote && !stopped && <Promote view={view} rollout={rollout} />}
+            <Pause view={view} rollout={rollout} />
+            {rollout.canAbort && <Abort view={view} rollout={rollout} />}
             {!stopped && rollBack}
-            {rollout.canPromote && stopped && <Promote fleet={target} rollout={rollout} />}
+            {rollout.canPromote && stopped && <Promote view={view} rollout={rollout} />}
           </div>
         )}
       </div>
@@ -125,42 +121,70 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
 }
 
 interface Steering {
-  readonly fleet: Ref;
+  readonly view: FleetView;
   readonly rollout: RolloutSummary;
 }
 
-const Pause = ({ fleet, rollout: { paused } }: Steering): VNode => (
-  <Action
-    key={paused}
-    label={paused ? "Resume" : "Pause"}
-    title={`${paused ? "Resume" : "Pause"} the rollout of ${fleet.name}?`}
-    confirm={paused ? "Resume rollout" : "Pause rollout"}
-    run={() => post("pause", { ...fleet, paused: !paused })}
-  >
-    <p>
-      {paused
-        ? "The rollout continues, with any template change that was made meanwhile."
-        : "The rollout stops where it is, and template changes wait. The fleet still scales."}
-    </p>
-  </Action>
-);
+/** One button for both, so that it keeps the focus. */
+function Pause({ view, rollout: { paused, template } }: Steering): VNode {
+  const fleet = fleetRef(view);
+  const { waitingImage } = view.fleet;
+  const current = view.revisions.items.find((revision) => revision.current);
+  if (!paused)
+    return (
+      <Action
+        subject={fleetSubject(view, FLEET_FACTS.paused, FLEET_FACTS.phase)}
+        label="Pause"
+        title={`Pause the rollout of ${fleet.name}?`}
+        confirm="Pause rollout"
+        run={() => post("pause", { ...fleet, paused: true })}
+      >
+        <p>The rollout stops where it is, and template changes wait. The fleet still scales.</p>
+      </Action>
+    );
+  return (
+    <Action
+      subject={fleetSubject(view, FLEET_FACTS.paused, FLEET_FACTS.template)}
+      label="Resume"
+      title={`Resume the rollout of ${fleet.name}?`}
+      confirm="Resume rollout"
+      run={() => post("pause", { ...fleet, template, paused: false })}
+    >
+      {waitingImage === undefined ? (
+        <p>The rollout continues with the fleet's template.</p>
+      ) : (
+        <p>
+          This releases the change that is waiting. Its image is <Image image={waitingImage} />.
+        </p>
+      )}
+      {waitingImage !== undefined && current && <Diff fleet={fleet} from={current.name} />}
+    </Action>
+  );
+}
 
-/** Keeps the state that the dialog opened with, so that a late click cannot decide a later step. */
-function Promote({ fleet, rollout }: Steering): VNode {
-  const [seen, setSeen] = useState(rollout);
-  const { revision, position, phase, canary } = seen;
+function Promote({ view, rollout }: Steering): VNode {
+  const { revision, position, phase, message, canary } = rollout;
   const next = canary?.steps[(canary.step ?? 0) + 1];
   return (
     <Action
       danger={isStopped(rollout)}
+      subject={fleetSubject(view, FLEET_FACTS.position, FLEET_FACTS.phase)}
       label={isStopped(rollout) ? "Promote anyway" : "Promote"}
       title={`Promote revision ${revision}?`}
       confirm="Promote revision"
-      onOpen={() => setSeen(rollout)}
-      run={(form) => post("promote", { ...fleet, position, full: form.has("full") })}
+      run={(form) => post("promote", { ...fleetRef(view), position, full: form.has("full") })}
     >
-      {phase === "Aborted" && <Notice tone="warning">This overrides the abort: {seen.message}</Notice>}
-      <p>{next ? `It then gets ${next.weight}% of new matches.` : "It then replaces the other versions."}</p>
+      {phase === "Aborted" && <Notice tone="warning">This overrides the abort: {message}</Notice>}
+      {phase === "Blocked" && (
+        <Notice tone="warning">
+          <strong>Its servers cannot start or stay up, and promoting it does not change that.</strong>
+          <p class="sentence">{message}</p>
+        </Notice>
+      )}
+      <p>
+        {phase === "Blocked" ? "Once they work, it" : "It then"}{" "}
+        {next ? `gets ${next.weight}% of new matches.` : "replaces the other versions."}
+      </p>
       {next && (
         <label class="check">
           <input type="checkbox" name="full" />
@@ -171,19 +195,20 @@ function Promote({ fleet, rollout }: Steering): VNode {
   );
 }
 
-function Abort({ fleet, rollout, stable }: Steering & { readonly stable: RevisionRow | undefined }): VNode {
-  const [{ revision, stableRevision, position }, setSeen] = useState(rollout);
+function Abort({ view, rollout: { revision, stableRevision, position } }: Steering): VNode {
+  const fleet = fleetRef(view);
+  const stable = view.revisions.items.find(({ number }) => number === stableRevision);
   return (
     <Action
       danger
+      subject={fleetSubject(view, FLEET_FACTS.position, FLEET_FACTS.phase)}
       label="Abort"
       title={`Abort revision ${revision}?`}
       confirm="Abort rollout"
-      onOpen={() => setSeen(rollout)}
       run={() => post("abort", { ...fleet, position })}
     >
       <p>New matches go to revision {stableRevision}, and running matches finish. The template is not changed.</p>
-      {stable && <NotRestored key={stable.name} fleet={fleet} to={stable} />}
+      {stable && <NotRestored fleet={fleet} to={stable} />}
     </Action>
   );
 }
@@ -204,6 +229,8 @@ export function CanaryCard({ rollout, canary }: { rollout: RolloutSummary; canar
       <ol class="body stack">
         {steps.map(({ weight, minMatches, minSeconds }, index) => {
           const isCurrent = index === step && !promoted;
+          // A promotion leaves the step at which it happened in the status.
+          const isSkipped = promoted && (index > step || (index === step && !stepStartTime));
           const needs = [
             minMatches &&
               `${isCurrent ? `${formatNumber(stepMatches)} of ` : ""}${plural(minMatches, "match", "matches")}`,
@@ -216,7 +243,8 @@ export function CanaryCard({ rollout, canary }: { rollout: RolloutSummary; canar
                   Step {index + 1}: {weight}% of matches
                 </strong>
                 {isCurrent && !isAborted && <Badge tone="info">Current</Badge>}
-                {(promoted || index < step) && <Badge tone="success">Done</Badge>}
+                {isSkipped && <Badge tone="warning">Skipped</Badge>}
+                {(promoted || index < step) && !isSkipped && <Badge tone="success">Done</Badge>}
               </div>
               <p class="muted">
                 {needs.join(" and ") || "Until promoted"}

@@ -1,67 +1,58 @@
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useState } from "preact/hooks";
 import type { Allocation, DryRun } from "../../allocation-protocol.ts";
-import type { AllocateView } from "../../protocol.ts";
+import type { AllocateView, Frame } from "../../protocol.ts";
 import { post } from "../api.ts";
+import { Remedy } from "../components/answer.tsx";
 import { Badge, Card, CopyButton, Notice, PageHeader, type PageProps, Scroller } from "../components/basics.tsx";
-import { manifestOf, RequestFields, type RequestForm } from "../components/request-form.tsx";
+import { WriteNotice } from "../components/dialog.tsx";
+import { manifestOf, OutdatedFields, RequestFields, type RequestForm } from "../components/request-form.tsx";
 import { FallbackNotice } from "../components/rollout.tsx";
 import { Addresses, Meter } from "../components/status.tsx";
+import { type Draft, useDraft } from "../draft.ts";
 import { formatNumber, formatTime, plural } from "../format.ts";
+import { STALE_HINT, Stale, useWrite } from "../request.ts";
 import { serverHref } from "../route.ts";
 
 const TYPING_PAUSE_MS = 200;
 
-interface Result<T> {
-  readonly value?: T;
+interface Preview {
+  readonly value?: DryRun;
   readonly error?: string;
+  readonly request?: RequestForm | string;
+  readonly time?: number;
 }
 
-async function send<T>(path: string, namespace: string, request: RequestForm | string): Promise<Result<T>> {
-  try {
-    return {
-      value: await post<T>(path, { namespace, manifest: typeof request === "string" ? request : manifestOf(request) }),
-    };
-  } catch (error) {
-    return { error: (error as Error).message };
-  }
-}
-
-/** The YAML text, which lasts as long as the browser tab. A link for another fleet starts with the form instead. */
-function useDraft(fleet: string | undefined): [string | undefined, (text: string | undefined) => void] {
-  const [text, setText] = useState<string | undefined>(() => {
-    const draft = JSON.parse(sessionStorage.getItem("request") ?? "{}");
-    return !fleet || draft.fleet === fleet ? draft.text : undefined;
-  });
-  const save = (changed: string | undefined): void => {
-    setText(changed);
-    sessionStorage.setItem("request", JSON.stringify({ fleet, text: changed }));
-  };
-  return [text, save];
-}
+/** Rejects if a field of the form cannot be parsed. */
+const send = async <T,>(path: string, namespace: string, request: RequestForm | string): Promise<T> =>
+  post<T>(path, { namespace, manifest: typeof request === "string" ? request : manifestOf(request) });
 
 export function AllocatePage({ view, frame, route }: PageProps<AllocateView>): VNode {
   const { namespace, fleets, fallbacks } = view;
-  const [form, setForm] = useState<RequestForm>({ selectors: [{ fleet: route.fleet ?? fleets[0] }] });
-  const [yaml, setYaml] = useDraft(route.fleet);
-  const [preview, setPreview] = useState<Result<DryRun> & { request?: RequestForm | string; time?: number }>({});
-  const [outcome, setOutcome] = useState<Result<Allocation> & { busy?: boolean }>({});
+  const [{ form, yaml }, save] = useDraft(namespace, route.fleet, { selectors: [{ fleet: route.fleet ?? fleets[0] }] });
+  const [preview, setPreview] = useState<Preview>({});
+  const [outcome, write, clearOutcome] = useWrite<Allocation>();
+  const isStale = useContext(Stale);
   const request = yaml ?? form;
-  // Runs again after each edit and each new outcome.
+  // Runs again after each edit, outcome and reconnection.
   useEffect(() => {
     let isLatest = true;
     const timer = setTimeout(async () => {
-      const result = await send<DryRun>("dry-run", namespace, request);
+      const result = await send<DryRun>("dry-run", namespace, request).then(
+        (value) => ({ value }),
+        ({ message }: Error) => ({ error: message }),
+      );
       if (isLatest) setPreview({ ...result, request, time: Date.now() });
     }, TYPING_PAUSE_MS);
     return () => {
       isLatest = false;
       clearTimeout(timer);
     };
-  }, [namespace, request, outcome]);
-  const allocate = async (): Promise<void> => {
-    setOutcome({ busy: true });
-    setOutcome(await send<Allocation>("allocate", namespace, request));
+  }, [namespace, request, outcome, isStale]);
+  const edit = (changes: Partial<Draft>): void => {
+    save(changes);
+    // The last result would pass for that of the new request.
+    if (!outcome.phase) clearOutcome();
   };
   const dryRun = preview.value;
   const modeSwitch =
@@ -70,12 +61,12 @@ export function AllocatePage({ view, frame, route }: PageProps<AllocateView>): V
         type="button"
         class="small"
         disabled={!dryRun || preview.request !== request}
-        onClick={() => setYaml(dryRun?.yaml)}
+        onClick={() => edit({ yaml: dryRun?.yaml })}
       >
         Edit as YAML
       </button>
     ) : (
-      <button type="button" class="small" onClick={() => setYaml(undefined)}>
+      <button type="button" class="small" onClick={() => edit({ yaml: undefined })}>
         Discard YAML edits
       </button>
     );
@@ -90,40 +81,46 @@ export function AllocatePage({ view, frame, route }: PageProps<AllocateView>): V
         <Card title="Request" aside={modeSwitch}>
           <div class="body stack">
             {yaml === undefined ? (
-              <RequestFields form={form} view={view} onChange={setForm} />
+              <RequestFields form={form} view={view} onChange={(form) => edit({ form })} />
             ) : (
               <textarea
                 aria-label="Request YAML"
                 rows={18}
                 spellcheck={false}
                 value={yaml}
-                onInput={(event) => setYaml(event.currentTarget.value)}
+                onInput={(event) => edit({ yaml: event.currentTarget.value })}
               />
             )}
             <div class="row end">
-              <button type="button" disabled={outcome.busy} onClick={() => setOutcome({})}>
+              <button type="button" disabled={!!outcome.phase} onClick={clearOutcome}>
                 Dry run
               </button>
               {!frame.readOnly && (
                 <button
                   type="button"
                   class="primary"
-                  disabled={outcome.busy}
-                  onClick={(event) => event.detail < 2 && allocate()}
+                  disabled={isStale}
+                  title={isStale ? STALE_HINT : undefined}
+                  // Unlike `disabled`, this keeps the focus.
+                  aria-disabled={!!outcome.phase}
+                  onClick={({ detail }) =>
+                    detail < 2 && !outcome.phase && write(() => send("allocate", namespace, request))
+                  }
                 >
                   Allocate
                 </button>
               )}
             </div>
-            {outcome.error && <Notice tone="error">{outcome.error}</Notice>}
+            <WriteNotice write={outcome} />
             {outcome.value && <Outcome namespace={namespace} allocation={outcome.value} />}
+            {yaml === undefined && <OutdatedFields form={form} view={view} />}
           </div>
         </Card>
         <div class="stack">
           <Card title="Dry run" aside={preview.time && `As of ${formatTime(preview.time)}`}>
             <div class="body stack">
               {preview.error && <Notice tone="error">{preview.error}</Notice>}
-              {dryRun && <Explanation namespace={namespace} dryRun={dryRun} />}
+              {dryRun && <Explanation namespace={namespace} dryRun={dryRun} frame={frame} />}
             </div>
           </Card>
           {dryRun &&
@@ -166,8 +163,10 @@ function Outcome({
 
 function Explanation({
   namespace,
-  dryRun: { selectors, multiCluster, lastResort, runningOn, used, refusal, unknown },
+  dryRun: { selectors, multiCluster, lastResort, runningOn, used, refusal, cause, unknown },
+  frame,
 }: {
+  frame: Frame;
   namespace: string;
   dryRun: DryRun;
 }): VNode {
@@ -191,7 +190,10 @@ function Explanation({
         </Notice>
       )}
       {!runningOn && used === undefined && (
-        <Notice tone="warning">No server matches this request{refusal && `: ${refusal}`}.</Notice>
+        <Notice tone="warning">
+          <p>No server matches this request{refusal && `: ${refusal}`}.</p>
+          {cause && <Remedy cause={cause} frame={frame} />}
+        </Notice>
       )}
       {unknown && (
         <Notice tone="warning">

@@ -44,7 +44,7 @@ export function FleetPage({ view, frame }: PageProps<FleetView>): VNode {
               Allocate
             </a>
             <ScaleFleet view={view} />
-            <DeleteFleet fleet={fleet} />
+            <DeleteFleet view={view} />
           </>
         )}
       </PageHeader>

@@ -14,7 +14,16 @@ import { formatNumber, plural } from "../format.ts";
 import { fleetHref, href } from "../route.ts";
 
 const DETAILS: readonly Column<FleetRow>[] = [
-  { title: "Version", class: "wrap", cell: (fleet) => <Version {...fleet} /> },
+  {
+    title: "Version",
+    class: "wrap",
+    cell: (fleet) => (
+      <>
+        <Version {...fleet} />
+        {fleet.waitingImage !== undefined && <div class="names muted">A change waits</div>}
+      </>
+    ),
+  },
   { title: "Autoscaler", cell: ({ autoscaler }) => autoscaler ?? "–" },
   {
     title: "Failed matches",
