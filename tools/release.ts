@@ -104,6 +104,6 @@ async function checkToolchains(parts: readonly [string, Part][], workspace: Work
   const lines = missing.map(([part, toolchain]) => `  ${part} needs ${toolchain}\n`);
   const names = [...new Set(missing.map(([part]) => part))].join(" ");
   throw new Error(
-    `missing toolchains:\n${lines.join("")}Install them (see docs/reference/artifacts.md), or pass --skip ${names}`,
+    `missing toolchains:\n${lines.join("")}Install them (see maintainers/releasing.md), or pass --skip ${names}`,
   );
 }

@@ -106,7 +106,6 @@ function limitsOf(schema: JsonObject, required: boolean): readonly string[] {
     range("at least", minItems, maxItems, " items"),
     range("at least", undefined, maxProperties, " keys"),
     typeof schema.pattern === "string" && code(schema.pattern),
-    schema.nullable === true && "may be null",
   ];
   return limits.filter((limit): limit is string => typeof limit === "string");
 }

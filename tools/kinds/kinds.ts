@@ -1,7 +1,7 @@
 /** Describes the public kinds for their reference pages. */
 import { GROUP, VERSION } from "#api/allocation/gameserverallocation.ts";
 import { gameServerAllocationSchema } from "#api/allocation/resources.ts";
-import type { CustomResourceColumn, CustomResourceVersion } from "#api/core/custom-resource-definition.ts";
+import type { CustomResourceVersion } from "#api/core/custom-resource-definition.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 
@@ -12,7 +12,6 @@ export interface Kind {
   readonly shortNames: readonly string[];
   readonly schema: JsonObject;
   readonly subresources: CustomResourceVersion["subresources"];
-  readonly columns: readonly CustomResourceColumn[];
   /** Whether objects of this kind are persisted. */
   readonly stored: boolean;
 }
@@ -23,14 +22,13 @@ export function contractKinds(): readonly Kind[] {
     ({ spec }) => spec.group !== "stadion.dev" || spec.names.kind === "GameServerRecord",
   );
   const stored = definitions.flatMap(({ spec: { group, names, versions } }) =>
-    versions.map(({ name, schema, subresources, additionalPrinterColumns }) => ({
+    versions.map(({ name, schema, subresources }) => ({
       kind: names.kind,
       apiVersion: `${group}/${name}`,
       plural: names.plural,
       shortNames: names.shortNames ?? [],
       schema: schema?.openAPIV3Schema ?? {},
       subresources,
-      columns: additionalPrinterColumns ?? [],
       stored: true,
     })),
   );
@@ -41,7 +39,6 @@ export function contractKinds(): readonly Kind[] {
     shortNames: ["gsa"],
     schema: gameServerAllocationSchema(),
     subresources: undefined,
-    columns: [],
     stored: false,
   };
   return [...stored, allocation];

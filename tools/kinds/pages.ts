@@ -1,10 +1,12 @@
 /** Generates one reference page per kind, and an index. */
+import { readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { code, table } from "../reference/markdown.ts";
+import { withoutBookkeeping } from "./bookkeeping.ts";
 import { type Elsewhere, type Field, fieldsOf } from "./fields.ts";
 import { contractKinds, type Kind } from "./kinds.ts";
 
-const GENERATED = "<!-- Generated from the schemas by `npm run generate -- kinds`. -->";
+const GENERATED = "<!-- Generated from the schemas and tools/kinds/examples by `npm run generate -- kinds`. -->";
 
 /** The contents of `docs/reference/kinds/`, by file name. */
 export function kindPages(): ReadonlyMap<string, string> {
@@ -14,6 +16,9 @@ export function kindPages(): ReadonlyMap<string, string> {
 
 const fileOf = ({ kind }: Kind): string => `${kind.toLowerCase()}.md`;
 
+/** The example of a page. Its links are relative to that page. */
+const exampleOf = (file: string): string => readFileSync(new URL(`examples/${file}`, import.meta.url), "utf8").trim();
+
 function index(kinds: readonly Kind[]): string {
   const rows = kinds.map((kind) => [
     `[${kind.kind}](${fileOf(kind)})`,
@@ -21,29 +26,31 @@ function index(kinds: readonly Kind[]): string {
     [kind.plural, ...kind.shortNames].map(code).join(", "),
     String(kind.schema.description),
   ]);
-  return `# Kinds\n\n${GENERATED}\n\n${table(["Kind", "API", "Names", "Description"], rows)}\n`;
+  return `# Kinds\n\n${GENERATED}\n\n${table(["Kind", "API", "Names", "Description"], rows)}\n\n${exampleOf("README.md")}\n`;
 }
 
 function page(kind: Kind, kinds: readonly Kind[]): string {
   const fleet = kinds.find((other) => other.kind === "Fleet" && other !== kind);
+  const { described, named } = withoutBookkeeping(kind, fieldsOf(kind.schema, elsewhere(kind)));
   const parts = [
     `# ${kind.kind}`,
     GENERATED,
     String(kind.schema.description),
     aboutOf(kind),
-    ...sections(fieldsOf(kind.schema, elsewhere(kind)), fleet ? fieldsOf(fleet.schema, elsewhere(fleet)) : []),
+    "## Example",
+    exampleOf(fileOf(kind)),
+    ...sections(described, fleet ? fieldsOf(fleet.schema, elsewhere(fleet)) : []),
+    ...(named.length > 0 ? [`Stadion keeps its own state in ${named.map(code).join(", ")}.`] : []),
   ];
   return `${parts.join("\n\n")}\n`;
 }
 
-function aboutOf({ apiVersion, plural, shortNames, subresources, columns, stored }: Kind): string {
-  const listed = columns.map(({ name, jsonPath }) => `${name} (${code(jsonPath.slice(1))})`).join(", ");
+function aboutOf({ apiVersion, plural, shortNames, subresources, stored }: Kind): string {
   const lines = [
     `API: ${code(apiVersion)}, ${code(plural)}. Short names: ${shortNames.map(code).join(" or ")}.`,
     stored
       ? `Subresources: ${subresources ? Object.keys(subresources).map(code).join(", ") : "none"}.`
       : "It can only be created.",
-    ...(listed ? [`Columns: ${listed}.`] : []),
   ];
   return lines.map((line) => `- ${line}`).join("\n");
 }
@@ -103,11 +110,21 @@ const POD_TEMPLATE =
 const OBJECT_META = "[ObjectMeta](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/object-meta/)";
 const CONDITION = "[as in Kubernetes](../conditions.md)";
 
+/** Groups of fields that repeat an earlier group with small differences, by kind and path. */
+const REPEATED: Readonly<Record<string, string>> = {
+  "FleetAutoscaler spec.policy.schedule.policy": "those of `spec.policy`, without the types Schedule and Chain",
+  "FleetAutoscaler spec.policy.chain":
+    "those of `spec.policy`, without the type Chain. Each entry also has a unique `id`, which at most one may omit",
+  "GameServerAllocation spec.wasm.from.url": "[FleetAutoscaler](fleetautoscaler.md), its `spec.policy.webhook`",
+  "GameServerAllocation status.ports": "[GameServer](gameserver.md#status), its `status.ports`",
+  "GameServerAllocation status.addresses": "[GameServer](gameserver.md#status), its `status.addresses`",
+};
+
 const elsewhere =
   ({ kind }: Kind): Elsewhere =>
   (path) => {
     if (path === "status.conditions") return CONDITION;
     if (kind === "GameServer") return path === "spec.template" ? POD_TEMPLATE : undefined;
     if (path === "spec.template.spec") return "[GameServer](gameserver.md), its `spec`";
-    return path === "spec.template.metadata" ? OBJECT_META : undefined;
+    return path === "spec.template.metadata" ? OBJECT_META : REPEATED[`${kind} ${path}`];
   };

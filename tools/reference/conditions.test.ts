@@ -6,6 +6,7 @@ import {
   GAMESERVERSET_CONDITIONS,
 } from "../../src/api/agones/fleet/condition-types.ts";
 import { FLEETAUTOSCALER_CONDITIONS } from "../../src/api/autoscaling/fleetautoscaler.ts";
+import { plain, rowsWith } from "./markdown.ts";
 
 const page = readFileSync(new URL("../../docs/reference/conditions.md", import.meta.url), "utf8");
 const sections = new Map(
@@ -16,7 +17,7 @@ const sections = new Map(
 );
 
 test("conditions.md has one section for each kind with conditions", () => {
-  const withTables = [...sections].filter(([, section]) => section.includes("| Type | Status | Reason |"));
+  const withTables = [...sections].filter(([, section]) => section.includes("| Reasons if True |"));
   expect(withTables.map(([heading]) => heading)).toEqual(["Fleet", "GameServerSet", "FleetAutoscaler"]);
 });
 
@@ -27,8 +28,10 @@ const kinds: readonly (readonly [string, ConditionReasons])[] = [
 ];
 
 test.each(kinds)("conditions.md lists exactly the conditions and reasons of a %s", (kind, conditions) => {
-  const rows = [...(sections.get(kind) ?? "").matchAll(/^\| `(\w+)` \| (?:True|False) \| `(\w+)` \|/gm)];
-  const listed = rows.map(([, type, reason]) => `${type} ${reason}`);
+  const listed = rowsWith(sections.get(kind) ?? "", "Type").flatMap((row) => {
+    const reasons = `${row["Reasons if True"]} ${row["Reasons if False"]}`.match(/\w+/g) ?? [];
+    return reasons.map((reason) => `${plain(row.Type ?? "")} ${reason}`);
+  });
   const known = Object.entries(conditions).flatMap(([type, reasons]) => reasons.map((reason) => `${type} ${reason}`));
   expect(listed.toSorted()).toEqual(known.toSorted());
 });

@@ -23,10 +23,13 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { nodeMetrics } from "#sdkserver/node/node-metrics.ts";
 import { code, table } from "./markdown.ts";
 
-/** These describe Stadion's internals, so the page only names them. */
-const isInternal = ({ name }: { readonly name: string }): boolean => /^agones_(k8s_client|grpc_io)_/.test(name);
+/** These describe Stadion's internals, so the manual only names them. */
+const INTERNAL =
+  /^agones_(k8s_client|grpc_io|healthcheck|gameserver_creation|gameserver_allocations_retry)_|^stadion_(adaptive_buffer|node_sdk|event_loop|events)_/;
+const isInternal = ({ name }: { readonly name: string }): boolean => INTERNAL.test(name);
 
-export function metricReference(): string {
+/** The manual's list of metrics, and the table of the internal ones. */
+export function metricReference(): { readonly manual: string; readonly internal: string } {
   const registry = new Registry();
   for (const register of Object.values(prometheus)) register(registry, createHealthChecks());
   grpcMetrics(registry);
@@ -45,22 +48,26 @@ export function metricReference(): string {
     readonly labelNames?: readonly string[];
   }[];
   const sorted = metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  const rows = sorted
-    .filter((each) => !isInternal(each))
-    .map(({ name, type, labelNames = [], help }) => [
-      code(name),
-      type,
-      labelNames
-        .filter((label) => label !== "le")
-        .map(code)
-        .join(", "),
-      help,
-    ]);
-  const internal = sorted.filter(isInternal).map(({ name }) => code(name));
-  return [
-    table(["Name", "Kind", "Labels", "Meaning"], rows),
-    `The \`HELP\` lines of \`/metrics\` describe those of the gRPC server and the Kubernetes client: ${internal.join(", ")}.`,
-  ].join("\n\n");
+  const tableOf = (some: typeof metrics): string =>
+    table(
+      ["Name", "Kind", "Labels", "Meaning"],
+      some.map(({ name, type, labelNames = [], help }) => [
+        code(name),
+        type,
+        labelNames
+          .filter((label) => label !== "le")
+          .map(code)
+          .join(", "),
+        help,
+      ]),
+    );
+  const internal = sorted.filter(isInternal);
+  const names = internal.map(({ name }) => code(name)).join(", ");
+  const link = "[the programs' inner workings](../../maintainers/components.md#metrics)";
+  return {
+    manual: `${tableOf(sorted.filter((each) => !isInternal(each)))}\n\nThese describe ${link}: ${names}.`,
+    internal: tableOf(internal),
+  };
 }
 
 /** Uses empty caches, because only the metric definitions are needed. */

@@ -17,7 +17,7 @@ interface Flag extends Option<unknown> {
 const EVIDENT =
   /^(an? )?(text|port|integer|number|true or false|duration|quantity|IP address|comma-separated (host|entries|taint keys))/;
 
-const flagsOf = ({ name: program, options }: Program): Flag[] =>
+export const flagsOf = ({ name: program, options }: Program): Flag[] =>
   Object.entries(options).map(([name, option]) => ({ ...option, program, name }));
 
 const spelling = ({ name, letter }: Flag): string => code(`${letter ? `-${letter}, ` : ""}--${name}`);
