@@ -141,18 +141,6 @@ function trimState({ running, terminated, waiting }: ContainerState = {}): Conta
   return { terminated: { exitCode, signal, reason, message, finishedAt, containerID } };
 }
 
-/**
- * The servers of all of a fleet's sets. Found by ownership, so fleets with the same name in other namespaces do not
- * interfere.
- */
-export function serversOfFleet(
-  { gameServerSets, gameServers }: Pick<ControllerInformers, "gameServerSets" | "gameServers">,
-  { metadata: { uid = "" } }: Fleet,
-): readonly GameServer[] {
-  const sets = gameServerSets.lister.byIndex(BY_OWNER, uid);
-  return sets.flatMap(({ metadata }) => gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? ""));
-}
-
 export const surroundingsOf = ({ pods, nodes }: ControllerInformers, server: GameServer): Surroundings => ({
   pod: pods.lister.get(objectKey(server)),
   node: nodes.lister.get(server.status?.nodeName ?? ""),

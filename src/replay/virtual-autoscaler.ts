@@ -6,7 +6,7 @@ import { type BufferUnit, buffersOf, describeUnit, simplePolicies, unitsOf } fro
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { ChainEntry } from "#api/autoscaling/policy.ts";
 import { AdaptiveBuffer, slackOf } from "#controllers/fleetautoscaler/adaptive-buffer.ts";
-import { type Fill, fillOf } from "#controllers/fleetautoscaler/decide-avoided.ts";
+import { copiesOf, type Fill, fillOf } from "#controllers/fleetautoscaler/decide-avoided.ts";
 import { boundsOf, decideBehavior, type Recommendation } from "#controllers/fleetautoscaler/decide-behavior.ts";
 import { decidePolicy, linksOf } from "#controllers/fleetautoscaler/decide-policy.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -86,8 +86,8 @@ export class VirtualAutoscaler {
       status: this.#statusOf(virtual),
     };
     // Policies look only at the servers that they may remove.
-    const servers = (): GameServer[] => new Array(virtual.ready + virtual.unready).fill(this.#idleServer);
-    const view = { fleet, servers, nodes: NO_NODES };
+    const idle = virtual.ready + virtual.unready;
+    const view = { fleet, groups: () => (idle > 0 ? [copiesOf(this.#idleServer, idle)] : []), nodes: NO_NODES };
     const waiting = { servers: Math.ceil(waitingRequests / virtual.slots), requests: [{ count: waitingRequests }] };
     const context = { view, gates: GATES, now: date, bounds: boundsOf(autoscaler, adaptive?.size), waiting };
     this.drainThreshold = Number.POSITIVE_INFINITY;

@@ -9,6 +9,7 @@ import { NAMESPACES } from "#api/core/resources.ts";
 import { createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
 import type { Reviewer } from "#controllers/fleetautoscaler/evaluate.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
+import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
@@ -71,7 +72,7 @@ export class Bench {
       client,
       informers,
       autoscalers,
-      nodeCounts: { counts: new Map(), availabilityOf: () => "Available" },
+      nodeCounts: new NodeCounts(),
       gates,
       reviewers: { webhook: ({ url = "" }) => this.webhooks.open(url), wasm: () => this.webhooks.open("wasm") },
       recorder: this.recorder,

@@ -23,11 +23,18 @@ export interface Candidate {
   readonly ageMs: number;
 }
 
+/** Servers that have been up for the same time since they first became Ready. */
+export interface Uptime {
+  readonly ms: number;
+  /** How many are Ready, and how many in use. */
+  readonly ready: number;
+  readonly busy: number;
+}
+
 /** What has been seen of the current revision's servers. Times are in milliseconds, and infinite for what was never seen. */
 export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | "hasRecentFailures"> {
-  /** How long each Ready server, and each server in use, has been up since it first became Ready. */
-  readonly readyFor: readonly number[];
-  readonly busyFor: readonly number[];
+  /** Time beyond the probation is not counted. */
+  readonly uptimes: readonly Uptime[];
   /** Matches that were completed on servers that had been up for some time. */
   readonly completed: number;
   /** A server has stayed up for the probation. */
@@ -104,7 +111,7 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
       waits: [],
     };
   }
-  const { readyFor, busyFor, completed, earlyFailure, sinceLastStart, sinceDrain, sinceShortage } = observation;
+  const { uptimes, completed, earlyFailure, sinceLastStart, sinceDrain, sinceShortage } = observation;
   const probationPassed = !!rollout.probationPassed || observation.hasSurvived;
   const isOnProbation = fallback !== undefined && !probationPassed;
   // A restarted controller has seen no failures yet, so only a surviving server unblocks a rollout.
@@ -123,14 +130,17 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
   const probation = probationMs(fleet, current);
   const isRestored = rollout.restoredRevision !== undefined;
   const requiredMs = fallback && trouble ? probation : isRestored ? 0 : minReadyMs(fleet);
-  const upFor = [...readyFor, ...busyFor];
-  const mature = (ages: readonly number[]): number => ages.filter((ms) => ms >= requiredMs).length;
+  const mature = (count: (servers: Uptime) => number): number =>
+    uptimes.reduce((sum, each) => (each.ms >= requiredMs ? sum + count(each) : sum), 0);
   const untilNext = (ageMs: number): number =>
-    upFor.reduce((soonest, ms) => (ms < ageMs && (soonest === 0 || ageMs - ms < soonest) ? ageMs - ms : soonest), 0);
+    uptimes.reduce(
+      (soonest, { ms }) => (ms < ageMs && (soonest === 0 || ageMs - ms < soonest) ? ageMs - ms : soonest),
+      0,
+    );
   const drainMs = RESCHEDULE_MS - sinceDrain;
   // In a busy fleet Ready servers are allocated while they are young, so older ones in use vouch for them.
-  const available = requiredMs === 0 ? ready : Math.min(ready, mature(upFor) + completed);
-  const availableInUse = requiredMs === 0 ? busy : Math.min(busy, mature(busyFor) + completed);
+  const available = requiredMs === 0 ? ready : Math.min(ready, mature((each) => each.ready + each.busy) + completed);
+  const availableInUse = requiredMs === 0 ? busy : Math.min(busy, mature((each) => each.busy) + completed);
   return {
     trouble,
     shortage: shortageOf(current, fits),

@@ -6,23 +6,47 @@ import { controllerOf } from "#api/meta/object.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
-import { type ControllerInformers, serversOfFleet } from "../informers.ts";
+import { BY_OWNER, type ControllerInformers } from "../informers.ts";
+import { countServersOnNodes, Sums } from "../running-totals.ts";
 import type { Health, Observation } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 
 type Drains = Pick<Observation, "sinceDrain" | "sinceShortage" | "stranded" | "isEvacuating">;
 
+/** Counts the servers of all sets that are on nodes out of service. The sums are by the UID of the set. */
+export class Placements {
+  /** The servers that have a node. */
+  readonly placed = new Sums<string | undefined>();
+  /** Those whose node is out of service. */
+  readonly out = new Sums<string | undefined>();
+  /** Those among them that could move. */
+  readonly idle = new Sums<string | undefined>();
+  readonly isOut: (node: Node) => boolean;
+
+  constructor(informers: ControllerInformers, taints: NodeTaints | undefined) {
+    this.isOut = (node) => nodeAvailability(node, taints) !== "Available";
+    countServersOnNodes(informers, this.isOut, (server, sign, isOut) => {
+      if (!server.status?.nodeName) return;
+      const set = controllerOf(server)?.uid;
+      this.placed.add(set, sign);
+      if (!isOut) return;
+      this.out.add(set, sign);
+      if (isDeletable(server) && !isBeingDeleted(server) && !waitsForPlayers(server)) this.idle.add(set, sign);
+    });
+  }
+}
+
 /** Tracks node drains and shortages during one rollout, so that the delays they cause are not blamed on the build. */
 export class DrainTracker {
   readonly #informers: ControllerInformers;
-  readonly #taints: NodeTaints | undefined;
+  readonly #placements: Placements;
   /** When the last drain, and the last evacuation or shortage of nodes, ended; infinite while one lasts. */
   #drainEnd = -Infinity;
   #shortageEnd = -Infinity;
 
-  constructor(informers: ControllerInformers, taints: NodeTaints | undefined) {
+  constructor(informers: ControllerInformers, placements: Placements) {
     this.#informers = informers;
-    this.#taints = taints;
+    this.#placements = placements;
   }
 
   /** Checks the fleet's nodes, and returns how drains affect it. `now` is monotonic. */
@@ -45,17 +69,16 @@ export class DrainTracker {
    * new servers wait because every node is.
    */
   #drainOf(fleet: Fleet, current: GameServerSet | undefined): Pick<Health, "isDraining" | "isEvacuating" | "stranded"> {
-    const { nodes } = this.#informers;
-    const isOut = (node: Node | undefined): boolean => !!node && nodeAvailability(node, this.#taints) !== "Available";
-    const placed = serversOfFleet(this.#informers, fleet).filter(({ status }) => status?.nodeName);
-    const byNode = Map.groupBy(placed, ({ status }) => status?.nodeName ?? "");
-    const out = [...byNode].flatMap(([name, servers]) => (isOut(nodes.lister.get(name)) ? servers : []));
-    const idle = out.filter((server) => isDeletable(server) && !isBeingDeleted(server) && !waitsForPlayers(server));
+    const { nodes, gameServerSets } = this.#informers;
+    const { placed, out, idle, isOut } = this.#placements;
+    const sets = gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "").map(({ metadata }) => metadata.uid);
+    const total = (sums: Sums<string | undefined>, uids = sets) => uids.reduce((sum, uid) => sum + sums.of(uid), 0);
+    const old = sets.filter((uid) => uid !== current?.metadata.uid);
     const hasNoNode = lacksNodes(current) && nodes.lister.list().every(isOut);
     return {
-      isDraining: idle.length > 0 || hasNoNode,
-      isEvacuating: (idle.length > 0 && out.length === placed.length) || hasNoNode,
-      stranded: idle.filter((server) => controllerOf(server)?.uid !== current?.metadata.uid).length,
+      isDraining: total(idle) > 0 || hasNoNode,
+      isEvacuating: (total(idle) > 0 && total(out) === total(placed)) || hasNoNode,
+      stranded: total(idle, old),
     };
   }
 }

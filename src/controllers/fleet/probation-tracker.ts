@@ -13,8 +13,10 @@ import type { ControllerInformers } from "../informers.ts";
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 import type { LaunchBlame } from "./launch-blame.ts";
+import type { UpChanges } from "./new-servers.ts";
+import { Uptimes } from "./uptimes.ts";
 
-type Probation = Pick<Observation, "readyFor" | "busyFor" | "completed" | "hasSurvived" | "earlyFailure">;
+type Probation = Pick<Observation, "uptimes" | "completed" | "hasSurvived" | "earlyFailure">;
 
 /** Tracks how long the new servers of one rollout stay up, and how they end. Times are monotonic. */
 export class ProbationTracker {
@@ -23,8 +25,8 @@ export class ProbationTracker {
   readonly #blame: LaunchBlame;
   #probationMs = 0;
   #healthCheckMs = 0;
-  /** By name, when each server, or the one that it replaced, was first seen Ready or in use. */
-  #upSince = new Map<string | undefined, number>();
+  /** When each server, or the one that it replaced, was first seen Ready or in use. */
+  readonly #uptimes = new Uptimes();
   #completed = 0;
   /** When the server of the first completed match became Ready. */
   #servingSince = Infinity;
@@ -42,34 +44,34 @@ export class ProbationTracker {
   resume(fleet: Fleet, { current, rollout }: Revisions, servers: readonly GameServer[], now: number): void {
     const available = servers.toSorted(byAge).slice(0, rollout.availableReplicas ?? 0);
     const since = now - (rollout.phase === "Blocked" ? probationMs(fleet, current) : minReadyMs(fleet));
-    this.#upSince = new Map(available.map(({ metadata }) => [metadata.name, since]));
+    for (const server of available) this.#setUp(server, since);
   }
 
-  /** Takes the servers that are Ready or in use, and returns the probation so far. */
-  observe(fleet: Fleet, { current }: Revisions, servers: readonly GameServer[], now: number): Probation {
+  /** Takes the changes since the last pass, and returns the probation so far. */
+  observe(fleet: Fleet, { current }: Revisions, changes: UpChanges, now: number): Probation {
     this.#probationMs = probationMs(fleet, current);
     this.#healthCheckMs = healthCheckMs(current);
-    this.#upSince = new Map(servers.map(({ metadata: { name } }) => [name, this.#upSince.get(name) ?? now]));
-    const upFor = (isReady: boolean): number[] =>
-      servers.filter(({ status }) => (status?.state === "Ready") === isReady).map((server) => this.#upMs(server, now));
+    for (const [name, server] of changes)
+      if (server) this.#setUp(server, this.#uptimes.sinceOf(name) ?? now);
+      else this.#uptimes.delete(name);
+    const uptimes = this.#uptimes.read(now, this.#probationMs);
     return {
-      readyFor: upFor(true),
-      busyFor: upFor(false),
+      uptimes,
       completed: this.#completed,
-      hasSurvived: this.#hasSurvived(now),
+      hasSurvived: this.#hasServed(now) || uptimes.some(({ ms }) => ms >= this.#probationMs),
       earlyFailure: this.#earlyFailure,
     };
   }
 
   /** True if the server's uptime is already being counted. */
   isUp(server: GameServer): boolean {
-    return this.#upSince.has(server.metadata.name);
+    return this.#uptimes.sinceOf(server.metadata.name) !== undefined;
   }
 
   /** Gives a replacement its predecessor's uptime, or no server would grow older than `lifetime.maxReadySeconds`. */
-  inheritUptime({ metadata: { name, annotations } }: GameServer): void {
-    const since = this.#upSince.get(annotations?.[REPLACES_ANNOTATION]);
-    if (since !== undefined) this.#upSince.getOrInsert(name, since);
+  inheritUptime(server: GameServer): void {
+    const since = this.#uptimes.sinceOf(server.metadata.annotations?.[REPLACES_ANNOTATION]);
+    if (since !== undefined && !this.isUp(server)) this.#setUp(server, since);
   }
 
   /** Takes the end of a match, or of a server that was up. */
@@ -87,19 +89,20 @@ export class ProbationTracker {
     const failure = upMs < this.#probationMs && whyFailed(end, this.#informers.pods.lister.get(objectKey(after)));
     if (failure) this.#earlyFailure = `${failure}; servers are failing shortly after becoming Ready`;
     // Reset a reused server's uptime now, because its next run may be Ready before the fleet's next pass.
-    if (after.spec.reuse && outcome && isTerminal(after)) this.#upSince.delete(after.metadata.name);
+    if (after.spec.reuse && outcome && isTerminal(after)) this.#uptimes.delete(after.metadata.name);
+  }
+
+  #setUp({ metadata, status }: GameServer, since: number): void {
+    this.#uptimes.set(metadata.name, { since, isReady: status?.state === "Ready" });
   }
 
   #upMs(server: GameServer, now: number): number {
-    return now - (this.#upSince.get(server.metadata.name) ?? now);
+    return now - (this.#uptimes.sinceOf(server.metadata.name) ?? now);
   }
 
-  /** True if the revision has stayed up for long enough to pass its probation. */
-  #hasSurvived(now: number): boolean {
-    const before = now - this.#probationMs;
-    // If matches are short, no server may live that long.
-    const hasServed = this.#servingSince <= before && this.#earlyFailure === undefined;
-    return this.#hasOutlived || hasServed || this.#upSince.values().some((since) => since <= before);
+  /** True if the revision has passed by its matches. If they are short, no server may live as long as the probation. */
+  #hasServed(now: number): boolean {
+    return this.#hasOutlived || (this.#servingSince <= now - this.#probationMs && this.#earlyFailure === undefined);
   }
 }
 

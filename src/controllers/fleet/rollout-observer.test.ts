@@ -8,7 +8,7 @@ import type { EndReason } from "#api/endings/end-reason.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import type { ServerEnd } from "#kube/caches/endings/tracker.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
-import type { ControllerInformers } from "../informers.ts";
+import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { buildFleet, buildGameServer, buildSet, IN_SET } from "../testing/fixtures.ts";
 import { ScriptedInformer } from "../testing/scripted-informer.ts";
 import type { Revisions } from "./decide-revision.ts";
@@ -36,14 +36,16 @@ function withoutRoom(set: GameServerSet): GameServerSet {
 function open(rollout: RolloutStatus = {}) {
   const clock = new FakeClock();
   const [servers, fleets] = [new ScriptedInformer<GameServer>(), new ScriptedInformer<Fleet>()];
-  const nodes = new Map<string, Node>();
-  const byIndex = (_: string, uid: string) =>
-    servers.lister.byIndex().filter((each) => controllerOf(each)?.uid === uid);
+  const nodes = new ScriptedInformer<Node>();
+  const byIndex = (index: string, value: string) =>
+    servers.lister
+      .list()
+      .filter((each) => (index === BY_NODE ? each.status?.nodeName : controllerOf(each)?.uid) === value);
   const informers = {
     fleets,
     gameServers: { addHandler: servers.addHandler.bind(servers), lister: { byIndex } },
     gameServerSets: { lister: { byIndex: () => [current, fallback] } },
-    nodes: { lister: { get: (name: string) => nodes.get(name), list: () => [...nodes.values()] } },
+    nodes,
     pods: { lister: { get: () => undefined } },
   } as unknown as ControllerInformers;
   const listeners: ((end: ServerEnd) => void)[] = [];
@@ -65,7 +67,7 @@ function open(rollout: RolloutStatus = {}) {
   };
   const put = (...server: Parameters<typeof serverOf>) => servers.put(serverOf(...server));
   const setNode = (name: string, unschedulable = false) =>
-    nodes.set(name, { apiVersion: "v1", kind: "Node", metadata: { name }, spec: { unschedulable } });
+    nodes.put({ apiVersion: "v1", kind: "Node", metadata: { name }, spec: { unschedulable } });
   observe();
   return { clock, fleets, rechecks, observe, end, put, setNode };
 }

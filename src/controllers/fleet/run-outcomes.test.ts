@@ -15,6 +15,7 @@ import type { Revisions } from "./decide-revision.ts";
 import { LaunchBlame } from "./launch-blame.ts";
 import { MatchEnds } from "./match-ends.ts";
 import { MatchTally } from "./match-tally.ts";
+import { NewServers } from "./new-servers.ts";
 import { ProbationTracker } from "./probation-tracker.ts";
 import { ReopeningCandidates } from "./reopening-candidates.ts";
 import { StartTracker } from "./start-tracker.ts";
@@ -73,8 +74,13 @@ describe("the probation", () => {
   function open(server: GameServer) {
     const clock = new FakeClock();
     const tracker = new ProbationTracker(informers, clock, new LaunchBlame());
-    const observe = (...servers: GameServer[]) =>
-      tracker.observe(buildFleet(1), { current: set } as Revisions, servers, clock.monotonic());
+    const observe = (up?: GameServer) =>
+      tracker.observe(
+        buildFleet(1),
+        { current: set } as Revisions,
+        new Map([[server.metadata.name, up]]),
+        clock.monotonic(),
+      );
     observe(server);
     return { clock, tracker, observe };
   }
@@ -95,7 +101,11 @@ describe("the probation", () => {
     const { clock, tracker, observe } = open(playing());
     await clock.advance(20_000);
     tracker.noteEnd(endOf(playing(), "Completed", state));
-    expect(observe(inState(playing(), "Ready"))).toMatchObject({ readyFor: [upMs], completed: 1, hasSurvived: false });
+    expect(observe(inState(playing(), "Ready"))).toMatchObject({
+      uptimes: [{ ms: upMs, ready: 1, busy: 0 }],
+      completed: 1,
+      hasSurvived: false,
+    });
   });
 
   test.each([
@@ -187,7 +197,7 @@ describe("a later run", () => {
     const starts = new StartTracker(informers, clock);
     starts.noteStart(second, clock.monotonic());
     starts.noteAllocation();
-    const replacingAfter = (ms: number) => starts.observe([], clock.monotonic() + ms).replacing;
+    const replacingAfter = (ms: number) => starts.observe(new NewServers(), clock.monotonic() + ms).replacing;
     expect([replacingAfter(1999), replacingAfter(2000)]).toEqual([1, 0]);
   });
 

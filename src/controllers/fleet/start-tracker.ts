@@ -6,6 +6,7 @@ import { runStart } from "#rules/gameserver/reuse.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ControllerInformers } from "../informers.ts";
 import type { Observation } from "./decide-health.ts";
+import type { NewServers } from "./new-servers.ts";
 
 type Starts = Pick<Observation, "replacing" | "stuck" | "sinceLastStart" | "isPlaced">;
 
@@ -35,16 +36,16 @@ export class StartTracker {
     this.#allocatedAt.push(this.#clock.monotonic());
   }
 
-  /** Takes the servers that have not ended, and returns how their starts are going. */
-  observe(living: readonly GameServer[], now: number): Starts {
+  /** Returns how the starts of these servers are going. */
+  observe(servers: NewServers, now: number): Starts {
     this.#allocatedAt = this.#allocatedAt.filter((time) => now - time < this.#startMs);
     const podOf = (server: GameServer): Pod | undefined => this.#informers.pods.lister.get(objectKey(server));
     const timing = { ...podEvidence(podOf), now: this.#clock.now() };
     return {
       replacing: this.#allocatedAt.length,
-      stuck: startingServers(living).filter((server) => timeLeft(server, timing) <= 0).length,
+      stuck: startingServers(servers.notUp()).filter((server) => timeLeft(server, timing) <= 0).length,
       sinceLastStart: now - this.#lastStart,
-      isPlaced: living.some((server) => podOf(server)?.spec.nodeName),
+      isPlaced: servers.living().some((server) => podOf(server)?.spec.nodeName),
     };
   }
 }

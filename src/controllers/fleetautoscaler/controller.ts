@@ -38,6 +38,7 @@ import { FleetActivity } from "./fleet-activity.ts";
 import { FleetCapacities } from "./fleet-capacities.ts";
 import { type PendingResult, PolicyState, type ReviewerPorts } from "./policy-state.ts";
 import { scaleFleet } from "./scale-fleet.ts";
+import type { NodeAvailabilities } from "./server-groups.ts";
 import { WaitingDemand } from "./waiting-demand.ts";
 
 export interface FleetAutoscalerOptions {
@@ -45,7 +46,7 @@ export interface FleetAutoscalerOptions {
   readonly informers: Pick<ControllerInformers, "fleets" | "gameServerSets" | "gameServers">;
   /** Must not be running yet, because the controller adds an index by fleet. */
   readonly autoscalers: Informer<FleetAutoscaler>;
-  readonly nodeCounts: Pick<NodeCounts, "counts" | "availabilityOf">;
+  readonly nodeCounts: Pick<NodeCounts, "counts"> & NodeAvailabilities;
   /** Pass it to share it with `autoscalingOf`. */
   readonly capacities?: FleetCapacities;
   readonly gates: FeatureGates;
@@ -146,7 +147,7 @@ class FleetAutoscalerReconciler {
     this.#options = options;
     this.#enqueue = enqueue;
     this.#activity = new FleetActivity(options, (key) => this.#hurry(key));
-    this.#capacities = options.capacities ?? new FleetCapacities(options.informers);
+    this.#capacities = options.capacities ?? new FleetCapacities(options.informers, options.nodeCounts);
     this.demand = new WaitingDemand(
       { ...options, capacities: this.#capacities },
       (fleet) => this.wake(fleet),

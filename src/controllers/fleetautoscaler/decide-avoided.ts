@@ -12,11 +12,48 @@ import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
 import { isClosedToBackfills } from "#rules/match/marks.ts";
 
+/**
+ * Servers of one set that no policy tells apart. They differ only in their names and nodes and, if they are in use, in their
+ * counts. `signatureOf` in `server-groups.ts` lists what they share.
+ */
+export interface ServerGroup {
+  /** Stands for all of them. */
+  readonly server: GameServer;
+  readonly size: number;
+  /** The sum of their counts in a counter or list. */
+  countOf(kind: CapacityKind, key: string): bigint;
+  has(name: string | undefined): boolean;
+  /** Unlike the rest, this costs time for each of them. */
+  members(): readonly GameServer[];
+}
+
+/** A group of `size` servers that are exactly like this one. */
+export const copiesOf = (server: GameServer, size: number = 1): ServerGroup => ({
+  server,
+  size,
+  countOf: (kind, key) => (fillOf(kind, server.status, key)?.count ?? 0n) * BigInt(size),
+  has: (name) => name === server.metadata.name,
+  members: () => Array(size).fill(server),
+});
+
+export const sizeOf = (groups: readonly Pick<ServerGroup, "size">[]): number =>
+  groups.reduce((sum, { size }) => sum + size, 0);
+
+/** The first `count` of these idle servers. */
+export function firstOf(groups: readonly ServerGroup[], count: number): readonly ServerGroup[] {
+  let left = count;
+  return groups.flatMap(({ server, size }) => {
+    const taken = Math.min(size, left);
+    left -= taken;
+    return taken > 0 ? copiesOf(server, taken) : [];
+  });
+}
+
 export interface FleetServers {
   readonly fleet: Fleet;
   /** The fleet's sets. Default: none is outdated. */
   readonly sets?: readonly GameServerSet[];
-  readonly servers: () => readonly GameServer[];
+  readonly groups: () => readonly ServerGroup[];
   /** Each set's most recent starts, oldest first. */
   readonly starts?: readonly Start[];
 }
@@ -49,9 +86,9 @@ export interface Fill {
 }
 
 /** The servers that take new players only as a last resort, only if a request names their world or replaced match, or never. */
-export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
-  servers().filter(
-    (server) =>
+export const avoidedServers = ({ groups, eligibilityOf }: FleetView): readonly ServerGroup[] =>
+  groups().filter(
+    ({ server }) =>
       ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || isClosedToBackfills(server)) &&
       !isBeingDeleted(server),
   );
@@ -68,10 +105,10 @@ const MOVABLE: readonly Eligibility[] = [
  * The avoided Ready servers that nothing is going to replace, so that the fleet must grow to have its buffer elsewhere.
  * Growing for the others would replace them twice.
  */
-export function strandedServers(view: FleetView): readonly GameServer[] {
+export function strandedServers(view: FleetView): readonly ServerGroup[] {
   const { fleet, nodes, eligibilityOf } = view;
   if (!nodes.values().some(({ avoided }) => avoided)) return [];
-  return avoidedServers(view).filter((server) => {
+  return avoidedServers(view).filter(({ server }) => {
     if (server.status?.state !== "Ready" || server.metadata.annotations?.[REPLACE_ANNOTATION]) return false;
     const eligibility = eligibilityOf?.(server);
     const wouldMove = MOVABLE.some((each) => each === eligibility);
@@ -87,13 +124,12 @@ export function withLostServersInUse(view: FleetView): FleetView {
   const { fleet, eligibilityOf } = view;
   if (safeguardsOf(fleet).movesIdleServers) return view;
   const { readyReplicas = 0, allocatedReplicas = 0 } = fleet.status ?? {};
-  const lost = strandedServers(view)
-    .filter((server) => eligibilityOf?.(server).rank === "Never")
-    .slice(0, readyReplicas);
+  const unusable = strandedServers(view).filter(({ server }) => eligibilityOf?.(server).rank === "Never");
+  const lost = firstOf(unusable, readyReplicas);
   const status = {
     ...withTotals(fleet, lost, withAllSlotsTaken).status,
-    readyReplicas: readyReplicas - lost.length,
-    allocatedReplicas: allocatedReplicas + lost.length,
+    readyReplicas: readyReplicas - sizeOf(lost),
+    allocatedReplicas: allocatedReplicas + sizeOf(lost),
   };
   return { ...view, fleet: { ...fleet, status } };
 }
@@ -101,24 +137,26 @@ export function withLostServersInUse(view: FleetView): FleetView {
 /** For policies that see only totals: the fleet without the free slots of its avoided servers in use. */
 export function withoutAvoidedSlots(view: FleetView): Fleet {
   const { counters, lists } = view.fleet.status ?? {};
-  const inUse = counters || lists ? avoidedServers(view).filter((server) => !isDeletable(server)) : [];
+  const inUse = counters || lists ? avoidedServers(view).filter(({ server }) => !isDeletable(server)) : [];
   return withTotals(view.fleet, inUse, withoutFreeSlots);
 }
 
-/** Adjusts the total of each counter and list, once for each of these servers that has it. */
+/** Adjusts the total of each counter and list, once for each of these groups that has it. */
 function withTotals(
   fleet: Fleet,
-  servers: readonly GameServer[],
+  groups: readonly ServerGroup[],
   adjust: (total: AggregatedStatus, fill: Fill, server: GameServer) => AggregatedStatus,
 ): Fleet {
-  if (servers.length === 0) return fleet;
+  if (groups.length === 0) return fleet;
   const adjusted = (kind: CapacityKind): Record<string, AggregatedStatus> =>
     Object.fromEntries(
       Object.entries(fleet.status?.[`${kind}s`] ?? {}).map(([key, total]) => [
         key,
-        servers.reduce((sum, server) => {
+        groups.reduce((sum, { server, size, countOf }) => {
           const fill = fillOf(kind, server.status, key);
-          return fill ? adjust(sum, fill, server) : sum;
+          return fill
+            ? adjust(sum, { count: countOf(kind, key), capacity: fill.capacity * BigInt(size) }, server)
+            : sum;
         }, total),
       ]),
     );
@@ -155,4 +193,18 @@ export function fillOf(kind: CapacityKind, from: Slots | undefined, key: string)
   }
   const list = memberOf(from?.lists, key);
   return list && { count: BigInt(list.values?.length ?? 0), capacity: listLimit(list) };
+}
+
+/** Names a counter or a list. */
+export const slotId = (kind: CapacityKind, key: string): string => `${kind} ${key}`;
+
+/** Each counter and list, by `slotId`. */
+export function fillsOf(slots: Slots | undefined): (readonly [id: string, fill: Fill])[] {
+  const fills: (readonly [string, Fill])[] = [];
+  for (const kind of ["counter", "list"] as const)
+    for (const key of Object.keys((kind === "counter" ? slots?.counters : slots?.lists) ?? {})) {
+      const fill = fillOf(kind, slots, key);
+      if (fill) fills.push([slotId(kind, key), fill]);
+    }
+  return fills;
 }

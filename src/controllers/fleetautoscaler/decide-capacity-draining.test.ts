@@ -7,7 +7,7 @@ import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { buildSet, IN_SET } from "../testing/fixtures.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import type { Size } from "./decide-size.ts";
-import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
+import { type Filled, oneByOne, viewOf } from "./testing/fleet-view-fixture.ts";
 
 interface Situation {
   /** The first belongs to the other set, and is on its own node. */
@@ -47,7 +47,7 @@ function decide({
     {
       fleet: view.fleet,
       sets: [buildSet("set", wants, { replicas: has, allocatedReplicas: has }, { spec: { template } })],
-      servers: () => placed,
+      ...oneByOne(placed),
       nodes: new Map([...view.nodes, ["node-2", { ready: 0, allocated: 1, avoided: true }]]),
       eligibilityOf: ({ status }) => (status?.nodeName === "node-2" ? eligibility : ELIGIBILITY.normal),
     },
@@ -70,7 +70,7 @@ test("the free slots of a named world are no buffer", () => {
   const worlds = view.servers().map((server, at) => withWorld(server, `world-${at}`));
   const policy = { key: "key", bufferSize: 15, maxCapacity: 1000n };
   expect(decideCapacity("list", policy, view)).toEqual({ replicas: 2 });
-  expect(decideCapacity("list", policy, { ...view, servers: () => worlds })).toEqual({ replicas: 4 });
+  expect(decideCapacity("list", policy, { ...view, ...oneByOne(worlds) })).toEqual({ replicas: 4 });
 });
 
 test.each([
@@ -80,7 +80,7 @@ test.each([
   const view = viewOf("list", [0, 10], [match, match]);
   const servers = view.servers().map((server) => withMatchId(server, "m", replaced));
   const policy = { key: "key", bufferSize: 15, maxCapacity: 1000n };
-  expect(decideCapacity("list", policy, { ...view, servers: () => servers })).toEqual({ replicas });
+  expect(decideCapacity("list", policy, { ...view, ...oneByOne(servers) })).toEqual({ replicas });
 });
 
 test.each<[keyof typeof ELIGIBILITY, onNode: number, replicas: number]>([

@@ -14,6 +14,9 @@ import {
   type Fill,
   type FleetView,
   fillOf,
+  firstOf,
+  type ServerGroup,
+  sizeOf,
   strandedServers,
 } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
@@ -37,8 +40,14 @@ interface Situation {
   readonly buffer: bigint;
   readonly min: bigint;
   readonly max: bigint;
-  /** The servers that may be deleted, in deletion order. */
-  readonly leaving: () => readonly Fill[];
+  readonly leaving: Leaving;
+}
+
+/** The servers that may be deleted. */
+interface Leaving {
+  /** Each of their fills, at least once. */
+  readonly fills: readonly Fill[];
+  readonly inDeletionOrder: () => Iterable<Fill>;
 }
 
 /**
@@ -66,7 +75,7 @@ export function decideCapacity(
   if (typeof bufferSize === "string" && buffer === 0n && fresh.capacity >= min)
     return withBuffer({ replicas: 1, limit: "minimum" }, buffer, bounds);
 
-  const avoided = new Set([...avoidedServers(view), ...markedServers(view)]);
+  const avoided = new Set([...avoidedServers(view), ...markedServers(view)].map(({ server }) => server));
   const goal = { fresh, buffer: buffer + awaited, min, max };
   const size =
     outdated.length > 0 || avoided.size > 0
@@ -91,13 +100,16 @@ function resized(situation: Situation): Size {
 }
 
 /** Their games were asked to finish. The marks stay when a release is undone, or the fleet grows again. */
-const markedServers = ({ sets = [], servers }: FleetView): readonly GameServer[] =>
+const markedServers = ({ sets = [], groups }: FleetView): readonly ServerGroup[] =>
   sets
     .filter(({ spec }) => spec.allocationOverflow)
-    .flatMap((set) => servers().filter((each) => isControlledBy(each, set) && isMarked(each, set)));
+    .flatMap((set) => groups().filter(({ server }) => isControlledBy(server, set) && isMarked(server, set)));
+
+const isReady = (server: GameServer): boolean => server.status?.state === "Ready" && !isBeingDeleted(server);
 
 interface Draining extends Pick<Situation, "fresh" | "buffer"> {
   readonly outdated: readonly GameServerSet[];
+  /** The server that stands for each such group. */
   readonly avoided: ReadonlySet<GameServer>;
 }
 
@@ -112,31 +124,41 @@ function inUse(
   { outdated, avoided, fresh, buffer }: Draining,
 ): Pick<Situation, "replicas" | "count" | "capacity" | "starting" | "idle"> {
   const room = fresh.capacity - fresh.count;
-  const stranded = new Set(strandedServers(view).slice(0, room > 0n ? Number(ceilDiv(buffer, room)) : 0));
+  const needed = firstOf(strandedServers(view), room > 0n ? Number(ceilDiv(buffer, room)) : 0);
+  const stranded = new Map(needed.map(({ server, size }) => [server, BigInt(size)]));
   const totals = { replicas: 0n, count: 0n, capacity: 0n, starting: 0n };
   const idle = { replicas: 0n, capacity: 0n };
   let shrunken = 0n;
-  for (const server of view.servers()) {
-    const { count, capacity } = fillOf(kind, server.status, key) ?? NOTHING;
-    const isReady = server.status?.state === "Ready" && !isBeingDeleted(server);
+  const usedIn = (group: ServerGroup, { count, capacity }: Fill): bigint => {
+    const { server } = group;
+    const size = BigInt(group.size);
+    const lacksRoom = isReady(server) && capacity - count < room;
+    if (!isDeletable(server) || (lacksRoom && count > 0n)) return size;
     // A server that kept a smaller capacity from its last match is not worth a new one. Those beyond the buffer may go.
-    const isShrunken =
-      isReady && count === 0n && capacity > 0n && !isUnused(server) && !avoided.has(server) && shrunken < buffer;
-    const isOccupied = isReady && (count > 0n || isShrunken) && capacity - count < room;
-    if (isOccupied && isShrunken) shrunken += capacity;
+    const isShrunken = lacksRoom && count === 0n && capacity > 0n && !isUnused(server) && !avoided.has(server);
+    if (!isShrunken) return stranded.get(server) ?? 0n;
+    const wanted = shrunken < buffer ? ceilDiv(buffer - shrunken, capacity) : 0n;
+    const kept = wanted < size ? wanted : size;
+    shrunken += kept * capacity;
+    return kept;
+  };
+  for (const group of view.groups()) {
+    const { server } = group;
+    const fill = fillOf(kind, server.status, key) ?? NOTHING;
+    const used = usedIn(group, fill);
+    const rest = BigInt(group.size) - used;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
-    if (!isDeletable(server) || isOccupied || stranded.has(server)) {
-      const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;
-      totals.replicas++;
-      totals.count += isSurplus || avoided.has(server) ? capacity : count;
-      totals.capacity += capacity;
-    } else if (!isBeingDeleted(server)) {
-      // One that is going to be replaced stands for its successor.
-      const isFinal = isReady && !set && !avoided.has(server);
-      idle.replicas++;
-      idle.capacity += isFinal ? capacity : fresh.capacity;
-      if (!isFinal) totals.starting++;
-    }
+    const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;
+    totals.replicas += used;
+    totals.count +=
+      isSurplus || avoided.has(server) ? used * fill.capacity : group.countOf(kind, key) - rest * fill.count;
+    totals.capacity += used * fill.capacity;
+    if (isBeingDeleted(server)) continue;
+    // One that is going to be replaced stands for its successor.
+    const isFinal = isReady(server) && !set && !avoided.has(server);
+    idle.replicas += rest;
+    idle.capacity += rest * (isFinal ? fill.capacity : fresh.capacity);
+    if (!isFinal) totals.starting += rest;
   }
   return { ...totals, idle };
 }
@@ -175,7 +197,7 @@ function upToMinimum(situation: Omit<Situation, "leaving">): Size {
 
 function downToMaximum({ replicas, capacity, max, leaving }: Situation): Size {
   let [left, held] = [replicas, capacity];
-  for (const server of leaving()) {
+  for (const server of leaving.inDeletionOrder()) {
     if (held <= max) break;
     held -= server.capacity;
     left--;
@@ -200,7 +222,10 @@ function shrunk(situation: Situation): Size {
   const { buffer, min, leaving } = situation;
   let { replicas, count, capacity } = situation;
   if (capacity === min) return { replicas: atLeastOne(replicas), limit: "minimum" };
-  for (const server of leaving()) {
+  const isNeeded = (server: Fill): boolean => capacity - count - (server.capacity - server.count) < buffer;
+  // This is the usual case, and it needs no order.
+  if (leaving.fills.every(isNeeded)) return { replicas: atLeastOne(replicas) };
+  for (const server of leaving.inDeletionOrder()) {
     replicas--;
     if (server === NOTHING) continue;
     count -= server.count;
@@ -219,36 +244,47 @@ const atLeastOne = (replicas: bigint): number => replicasOf(replicas < 1n ? 1n :
 /** A server without the key. */
 const NOTHING: Fill = { count: 0n, capacity: 0n };
 
+const isSame = (a: Fill, b: Fill): boolean =>
+  a === NOTHING || b === NOTHING ? a === b : a.count === b.count && a.capacity === b.capacity;
+
 /** The totals of all servers. One whose game has yet to set its capacity counts with the capacity that it will have. */
 function wholeFleet(
   kind: CapacityKind,
   key: string,
-  { fleet, servers, nodes }: FleetView,
+  { fleet, groups, nodes }: FleetView,
   fresh: Fill,
 ): Pick<Situation, "replicas" | "count" | "capacity" | "starting" | "leaving"> {
   const { scheduling, priorities, template } = fleet.spec;
   const declared = fillOf(kind, template.spec, key)?.capacity;
-  const living = () => servers().filter((server) => !isBeingDeleted(server));
+  const living = groups().filter(({ server }) => !isBeingDeleted(server));
   const isStarting = (server: GameServer): boolean =>
     !isActive(server) && fillOf(kind, server.status, key)?.capacity === declared;
-  const starting = BigInt(living().filter(isStarting).length);
+  const starting = BigInt(sizeOf(living.filter(({ server }) => isStarting(server))));
   const expected = (server: GameServer): Fill => {
     const fill = fillOf(kind, server.status, key);
     if (!fill) return NOTHING;
     return isStarting(server) ? { ...fill, capacity: fresh.capacity } : fill;
   };
-  const leaving = () =>
-    deletionOrder(scheduling, (priorities ?? []) as readonly Priority[], living().filter(isDeletable), nodes).map(
-      expected,
-    );
+  const idle = living.filter(({ server }) => isDeletable(server));
+  const fills = idle.map(({ server }) => expected(server));
+  function* inDeletionOrder(): Iterable<Fill> {
+    const [first = NOTHING] = fills;
+    if (fills.every((fill) => isSame(fill, first))) for (let left = sizeOf(idle); left > 0; left--) yield first;
+    else {
+      const servers = idle.flatMap((group) => group.members());
+      yield* deletionOrder(scheduling, (priorities ?? []) as readonly Priority[], servers, nodes).map(expected);
+    }
+  }
+  const leaving = { fills, inDeletionOrder };
   if (fresh.capacity === declared) {
     const { count = 0n, capacity = 0n } = totalsOf(fleet, kind, key);
     return { replicas: BigInt(fleet.status?.replicas ?? 0), count, capacity, starting, leaving };
   }
   // The status cannot be corrected instead, because it may be older than the servers.
-  const fills = living().map(expected);
-  const sum = (of: keyof Fill): bigint => fills.reduce((total, fill) => total + fill[of], 0n);
-  return { replicas: BigInt(fills.length), count: sum("count"), capacity: sum("capacity"), starting, leaving };
+  const sum = (of: (group: ServerGroup) => bigint): bigint => living.reduce((total, group) => total + of(group), 0n);
+  const count = sum((group) => group.countOf(kind, key));
+  const capacity = sum(({ server, size }) => expected(server).capacity * BigInt(size));
+  return { replicas: BigInt(sizeOf(living)), count, capacity, starting, leaving };
 }
 
 /** Missing totals are expected in an empty fleet, but are an error once it has servers. */

@@ -5,7 +5,7 @@ import { buildSet, IN_SET } from "../testing/fixtures.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { decideDemand } from "./decide-demand.ts";
 import { decideNewServer, withReportedCapacities } from "./decide-new-server.ts";
-import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
+import { type Filled, oneByOne, viewOf } from "./testing/fleet-view-fixture.ts";
 
 const ready = (...capacities: number[]) => capacities.map((capacity): Filled => [0, capacity]);
 
@@ -39,7 +39,7 @@ test.each([
   });
   const { fleet, servers } = viewOf("list", [0, declared], own);
   const sets = [buildSet("set", 0, { replicas: 2 }, { spec: { template } })];
-  const view = { fleet, sets, servers: () => [...servers(), ...old.servers().map(inOldSet)] };
+  const view = { fleet, sets, ...oneByOne([...servers(), ...old.servers().map(inOldSet)]) };
   expect(decideNewServer(view, "list", "key")?.capacity).toBe(capacity);
 });
 
@@ -52,7 +52,7 @@ test.each([
   const inSet = (server: GameServer) => ({ ...server, metadata: { ...server.metadata, ...IN_SET } });
   const start = { metadata: IN_SET, declared: slots(1000), first: slots(first), last: slots(4) };
   const sets = [buildSet("set", 0, {}, { spec: { template: view.fleet.spec.template } })];
-  const known = { ...view, sets, servers: () => view.servers().map(inSet), starts: Array(8).fill(start) };
+  const known = { ...view, sets, ...oneByOne(view.servers().map(inSet)), starts: Array(8).fill(start) };
   const { capacity, recent } = decideNewServer(known, "counter", "key", 2000n) ?? {};
   expect([capacity, new Set(recent)]).toEqual([4n, new Set([4n])]);
 });

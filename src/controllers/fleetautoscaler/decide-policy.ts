@@ -8,7 +8,7 @@ import type {
   WasmPolicy,
 } from "#api/autoscaling/policy.ts";
 import { isActive } from "#api/autoscaling/schedule.ts";
-import { type CapacityKind, type FleetView, strandedServers } from "./decide-avoided.ts";
+import { type CapacityKind, type FleetView, sizeOf, strandedServers } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import type { FleetDemand } from "./decide-demand.ts";
 import { type BufferBounds, decideBuffer, PolicyError, type Size } from "./decide-size.ts";
@@ -41,7 +41,7 @@ export function decidePolicy(policy: LinkPolicy, context: PolicyContext): Policy
     case "Buffer": {
       const buffer = member(policy.buffer, "buffer");
       const allocated = (view.fleet.status?.allocatedReplicas ?? 0) + (waiting?.servers ?? 0);
-      return { type: "size", size: decideBuffer(buffer, allocated, bounds, strandedServers(view).length) };
+      return { type: "size", size: decideBuffer(buffer, allocated, bounds, sizeOf(strandedServers(view))) };
     }
     case "Webhook":
       return { type: "askWebhook", webhook: member(policy.webhook, "webhook") };

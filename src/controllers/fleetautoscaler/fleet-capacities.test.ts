@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { ControllerInformers } from "../informers.ts";
 import { buildFleet, buildGameServer, buildSet, IN_SET } from "../testing/fixtures.ts";
 import { ScriptedInformer } from "../testing/scripted-informer.ts";
@@ -13,7 +14,10 @@ function open() {
   const fleets = new ScriptedInformer<Fleet>();
   const gameServerSets = new ScriptedInformer<GameServerSet>();
   const gameServers = new ScriptedInformer<GameServer>();
-  const capacities = new FleetCapacities({ fleets, gameServerSets, gameServers } as unknown as ControllerInformers);
+  const capacities = new FleetCapacities(
+    { fleets, gameServerSets, gameServers } as unknown as ControllerInformers,
+    new NodeCounts(),
+  );
   fleets.put(fleet);
   for (const name of ["old", "new"]) gameServerSets.put(buildSet(name, 1));
   const report = (name: string, state: GameServerState, capacity: bigint, set = "new"): void => {

@@ -1,10 +1,10 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
-import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
-import { BY_OWNER, type ControllerInformers, fleetKeyOf, serversOfFleet } from "../informers.ts";
-import type { FleetServers, Slots, Start } from "./decide-avoided.ts";
+import { BY_OWNER, type ControllerInformers, fleetKeyOf } from "../informers.ts";
+import type { FleetServers, ServerGroup, Slots, Start } from "./decide-avoided.ts";
 import { isUnused, MAX_STARTS, withReportedCapacities } from "./decide-new-server.ts";
+import { type NodeAvailabilities, ServerGroups } from "./server-groups.ts";
 
 type Informers = Pick<ControllerInformers, "fleets" | "gameServerSets" | "gameServers">;
 
@@ -18,8 +18,10 @@ export class FleetCapacities {
   readonly #informers: Informers;
   /** By key of the fleet. */
   readonly #starts = new Map<string, readonly Start[]>();
+  readonly #groups: ServerGroups;
 
-  constructor(informers: Informers) {
+  constructor(informers: Informers, nodes: NodeAvailabilities) {
+    this.#groups = new ServerGroups(informers, nodes);
     this.#informers = informers;
     informers.gameServers.addHandler({
       add: (server) => this.#remember(server, true),
@@ -64,12 +66,12 @@ export class FleetCapacities {
   }
 
   serversOf(fleet: Fleet): FleetServers {
-    let servers: readonly GameServer[] | undefined;
+    const sets = this.#informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
+    let groups: readonly ServerGroup[] | undefined;
     return {
       fleet,
-      sets: this.#informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? ""),
-      // A server that only stays for its players is no part of the fleet's size, nor of its buffer.
-      servers: () => (servers ??= serversOfFleet(this.#informers, fleet).filter((each) => !waitsForPlayers(each))),
+      sets,
+      groups: () => (groups ??= sets.flatMap((set) => this.#groups.of(set))),
       starts: this.#starts.get(objectKey(fleet)) ?? [],
     };
   }

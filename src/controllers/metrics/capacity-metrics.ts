@@ -1,20 +1,21 @@
 import { Gauge, type Registry } from "@prometheus-io/client";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { buffersOf } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { memberOf } from "#api/meta/json.ts";
+import { controllerOf } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { isClosedToBackfills } from "#rules/match/marks.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { type CapacityKind, fillOf } from "../fleetautoscaler/decide-avoided.ts";
+import { type CapacityKind, fillsOf, slotId } from "../fleetautoscaler/decide-avoided.ts";
 import { boundsOf, effectivePolicy } from "../fleetautoscaler/decide-behavior.ts";
 import { bufferOf } from "../fleetautoscaler/decide-size.ts";
-import { type ControllerInformers, serversOfFleet } from "../informers.ts";
+import { BY_OWNER, type ControllerInformers } from "../informers.ts";
+import { countServersOnNodes, Sums } from "../running-totals.ts";
 import { autoscalerLabels } from "./autoscaler-samples.ts";
 
 interface CapacitySources extends Omit<ControllerInformers, "pods"> {
@@ -25,7 +26,7 @@ interface CapacitySources extends Omit<ControllerInformers, "pods"> {
 
 /** The gauges that tell alerts whether a fleet has run out, whichever unit its policy counts in. */
 export function capacityMetrics(registry: Registry, sources: CapacitySources): void {
-  const { autoscalers, nodes, taints } = sources;
+  const { autoscalers, gameServerSets, taints } = sources;
   new Gauge({
     name: "stadion_autoscaler_at_maximum",
     help: "1 while maxReplicas or maxCapacity keeps a fleet smaller than its policy asks for",
@@ -40,11 +41,18 @@ export function capacityMetrics(registry: Registry, sources: CapacitySources): v
     },
   });
 
-  const isJoinable = (server: GameServer): boolean => {
-    if (server.status?.state !== "Allocated" || isClosedToBackfills(server)) return false;
-    const node = nodes.lister.get(server.status.nodeName ?? "");
-    return eligibilityOf(server, node ? nodeAvailability(node, taints) : "Available", undefined).rank !== "Never";
-  };
+  /** By the UID of the set, and the counter or list. */
+  const joinable = new Sums();
+  countServersOnNodes(
+    sources,
+    (node) => nodeAvailability(node, taints),
+    (server, sign, node = "Available") => {
+      if (server.status?.state !== "Allocated" || isClosedToBackfills(server)) return;
+      if (eligibilityOf(server, node, undefined).rank === "Never") return;
+      for (const [id, { count, capacity }] of fillsOf(server.status))
+        if (capacity > count) joinable.add(`${controllerOf(server)?.uid} ${id}`, BigInt(sign) * (capacity - count));
+    },
+  );
   const slotGauge = (name: string, help: string, read: (fleet: SlotFleet) => number) =>
     new Gauge({
       name,
@@ -64,10 +72,9 @@ export function capacityMetrics(registry: Registry, sources: CapacitySources): v
     "stadion_fleet_joinable_slots",
     "Free slots on Allocated game servers that take new players",
     ({ fleet, kind, key }) =>
-      serversOfFleet(sources, fleet)
-        .filter(isJoinable)
-        .flatMap(({ status }) => fillOf(kind, status, key) ?? [])
-        .reduce((sum, { count, capacity }) => sum + Math.max(0, Number(capacity - count)), 0),
+      gameServerSets.lister
+        .byIndex(BY_OWNER, fleet.metadata.uid ?? "")
+        .reduce((sum, { metadata }) => sum + joinable.of(`${metadata.uid} ${slotId(kind, key)}`), 0),
   );
 }
 

@@ -8,6 +8,7 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import { isMoveReason } from "#rules/fleet/moving-servers.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { type NodeTaints, nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { countObjects, countServersOnNodes, Sums } from "../running-totals.ts";
 
 interface DrainSources {
   readonly gameServers: Informer<GameServer>;
@@ -18,69 +19,53 @@ interface DrainSources {
 
 /** Metrics of nodes that are going away. No series has a node's name, so their number is fixed. */
 export function drainMetrics(registry: Registry, { gameServers, gameServerSets, nodes, taints }: DrainSources): void {
-  /** Counts the label values that `read` returns, and reports 0 for the other `values`. */
-  const gauge = (
-    name: string,
-    help: string,
-    label: string,
-    values: readonly string[],
-    read: () => (string | undefined)[],
-  ) =>
+  /** Returns the sums that the gauge reports, by the value of its label. */
+  const gauge = (name: string, help: string, label: string, values: readonly string[]) => {
+    const sums = new Sums<string | undefined>();
     new Gauge({
       name,
       help,
       labelNames: [label],
       registers: [registry],
       collect() {
-        const found = read();
-        for (const value of values) this.set({ [label]: value }, found.filter((each) => each === value).length);
+        for (const value of values) this.set({ [label]: value }, sums.of(value));
       },
     });
+    return sums;
+  };
   const stateOf = (node: Node): string | undefined => {
     const departure = nodeDeparture(node, taints);
     if (departure) return departure.terminating ? "terminating" : "leaving";
     return nodeAvailability(node, taints) === "Unavailable" ? "unreachable" : undefined;
   };
-  const liveServers = () => gameServers.lister.list().filter((server) => !isBeingDeleted(server));
 
-  gauge(
+  const outOfService = gauge(
     "stadion_nodes_out_of_service",
     "Nodes that are leaving, terminating or unreachable",
     "state",
     ["leaving", "terminating", "unreachable"],
-    () => nodes.lister.list().map(stateOf),
   );
-  gauge(
+  const draining = gauge(
     "stadion_draining_gameservers",
     "Game servers on leaving, terminating and unreachable nodes: in_use, moving (idle, and waiting for a replacement) or staying",
     "type",
     ["in_use", "moving", "staying"],
-    () => {
-      const draining = new Set(
-        nodes.lister
-          .list()
-          .filter(stateOf)
-          .map(({ metadata }) => metadata.name),
-      );
-      return liveServers()
-        .filter(({ status }) => draining.has(status?.nodeName))
-        .map((server) => {
-          if (!isDeletable(server)) return "in_use";
-          return server.metadata.annotations?.[REPLACE_ANNOTATION] ? "moving" : "staying";
-        });
-    },
   );
-  gauge(
+  const moving = gauge(
     "stadion_moving_gameservers",
     "Idle game servers that are waiting for a replacement on another node, by reason: NodeLeaving or Consolidation",
     "reason",
     ["NodeLeaving", "Consolidation"],
-    () =>
-      liveServers()
-        .filter(isDeletable)
-        .map(({ metadata }) => metadata.annotations?.[REPLACE_ANNOTATION])
-        .filter(isMoveReason),
   );
+  countObjects(nodes, (node, sign) => outOfService.add(stateOf(node), sign));
+  countServersOnNodes({ gameServers, nodes }, stateOf, (server, sign, nodeState) => {
+    if (isBeingDeleted(server)) return;
+    const reason = server.metadata.annotations?.[REPLACE_ANNOTATION];
+    if (isDeletable(server) && isMoveReason(reason)) moving.add(reason, sign);
+    if (!nodeState) return;
+    if (isDeletable(server)) draining.add(reason ? "moving" : "staying", sign);
+    else draining.add("in_use", sign);
+  });
 
   const lastResorts = new Counter({
     name: "stadion_last_resort_allocations_total",

@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { countObjects, Sums } from "../running-totals.ts";
 
 /** The label value for a GameServer without a Fleet. */
 export const NO_FLEET = "none";
@@ -21,6 +22,15 @@ export const fleetLabelsOf = ({ metadata: { labels, namespace = "" } }: GameServ
 });
 
 const keyOf = ({ namespace, fleet_name }: FleetLabels): string => `${namespace}/${fleet_name}`;
+
+/** The key of the fleet that a GameServer is counted under. Neither of its two parts can contain a slash. */
+export const seriesKeyOf = (server: GameServer): string => keyOf(fleetLabelsOf(server));
+
+/** Reverses `seriesKeyOf`, and ignores any further parts. */
+export function labelsOfKey(key: string): FleetLabels {
+  const [namespace = "", fleet_name = ""] = key.split("/");
+  return { fleet_name, namespace };
+}
 
 interface Metric {
   remove(labels: FleetLabels): void;
@@ -46,11 +56,13 @@ export class FleetSeries {
   readonly #sources: Sources;
   /** By key of the fleet. */
   readonly #fleets = new Map<string, Tracked>();
+  readonly #servers = new Sums();
 
   constructor(sources: Sources) {
     this.#sources = sources;
     sources.fleets.addHandler({ delete: (fleet) => this.#seen(objectKey(fleet)) });
-    sources.gameServers.addHandler({ delete: (server) => this.#seen(keyOf(fleetLabelsOf(server))) });
+    sources.gameServers.addHandler({ delete: (server) => this.#seen(seriesKeyOf(server)) });
+    countObjects(sources.gameServers, (server, sign) => this.#servers.add(seriesKeyOf(server), sign));
   }
 
   /** Returns the metric's series with these labels, and ties it to its fleet. */
@@ -88,12 +100,10 @@ export class FleetSeries {
   }
 
   prune(): void {
-    const { fleets, gameServers, clock } = this.#sources;
-    let withServers: ReadonlySet<string> | undefined;
+    const { fleets, clock } = this.#sources;
     for (const [key, { seenAt, series }] of this.#fleets) {
       if (clock.monotonic() - seenAt < KEEP_MS || key.endsWith(`/${NO_FLEET}`) || fleets.lister.get(key)) continue;
-      withServers ??= new Set(gameServers.lister.list().map((server) => keyOf(fleetLabelsOf(server))));
-      if (withServers.has(key)) continue;
+      if (this.#servers.of(key) > 0) continue;
       for (const [metric, all] of series) for (const labels of all.values()) metric.remove(labels);
       this.#fleets.delete(key);
     }

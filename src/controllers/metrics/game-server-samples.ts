@@ -1,7 +1,19 @@
 import { GROUP } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Node } from "#api/core/node.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+import { countObjects, countServersOnNodes, Sums } from "../running-totals.ts";
 import { fleetLabelsOf } from "./fleet-series.ts";
+
+/** Follows the GameServers that report players, and returns a function that lists them. */
+export function serversWithPlayers(gameServers: Informer<GameServer>): () => readonly GameServer[] {
+  const servers = new Set<GameServer>();
+  countObjects(gameServers, (server, sign) => {
+    if (sign < 0) servers.delete(server);
+    else if (server.status?.players) servers.add(server);
+  });
+  return () => [...servers];
+}
 
 /** Each GameServer's connected players or available player capacity. */
 export function playerSamples(
@@ -20,24 +32,35 @@ export function playerSamples(
   });
 }
 
-/** GameServers per node, excluding nodes that a taint reserves for Agones' own Pods. */
-export function serversPerNode(nodes: readonly Node[], servers: readonly GameServer[]): ReadonlyMap<string, number> {
-  const games = nodes.filter(({ spec }) => !spec?.taints?.some(({ key }) => key.startsWith(`${GROUP}/`)));
-  const counts = new Map(games.map(({ metadata }) => [metadata.name ?? "", 0]));
-  for (const { status } of servers) {
-    const count = counts.get(status?.nodeName ?? "");
-    if (count !== undefined) counts.set(status?.nodeName ?? "", count + 1);
-  }
-  return counts;
-}
+const hostsGames = ({ spec }: Node): boolean => !spec?.taints?.some(({ key }) => key.startsWith(`${GROUP}/`));
 
-/** Nodes with and without GameServers. */
-export function nodeSamples(perNode: ReadonlyMap<string, number>): readonly Sample<"empty">[] {
-  const empty = [...perNode.values()].filter((count) => count === 0).length;
-  return [
-    { labels: { empty: "true" }, value: empty },
-    { labels: { empty: "false" }, value: perNode.size - empty },
-  ];
+/** Counts GameServers per node, excluding nodes that a taint reserves for Agones' own Pods. */
+export class NodeOccupancy {
+  readonly #servers = new Sums<string | undefined>();
+  #nodes = 0;
+
+  constructor(sources: { readonly gameServers: Informer<GameServer>; readonly nodes: Informer<Node> }) {
+    countObjects(sources.nodes, (node, sign) => {
+      if (hostsGames(node)) this.#nodes += sign;
+    });
+    countServersOnNodes(sources, hostsGames, ({ status }, sign, isCounted) => {
+      if (isCounted) this.#servers.add(status?.nodeName, sign);
+    });
+  }
+
+  /** One number for each node. */
+  counts(): readonly number[] {
+    const occupied = this.#servers.keys().map((node) => this.#servers.of(node));
+    return [...occupied, ...Array<number>(this.#nodes - this.#servers.size).fill(0)];
+  }
+
+  /** Nodes with and without GameServers. */
+  samples(): readonly Sample<"empty">[] {
+    return [
+      { labels: { empty: "true" }, value: this.#nodes - this.#servers.size },
+      { labels: { empty: "false" }, value: this.#servers.size },
+    ];
+  }
 }
 
 /** One value of a gauge, with all its labels. */

@@ -3,7 +3,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { countSeats, expiredSeats, seatHolds } from "#rules/match/seats.ts";
-import { type FleetSeries, fleetLabelsOf } from "./fleet-series.ts";
+import { countObjects, Sums } from "../running-totals.ts";
+import { type FleetSeries, fleetLabelsOf, labelsOfKey, seriesKeyOf } from "./fleet-series.ts";
 
 /** Metrics of held and expired seats. Only fleets that use seats have series. */
 export function seatMetrics(registry: Registry, gameServers: Informer<GameServer>, series: FleetSeries): void {
@@ -13,16 +14,18 @@ export function seatMetrics(registry: Registry, gameServers: Informer<GameServer
     name: "stadion_seats_expired_total",
     help: "Held seats that were removed because the game did not confirm them in time",
   });
+  const held = new Sums();
+  countObjects(gameServers, (server, sign) => {
+    const seats = isBeingDeleted(server) ? 0 : countSeats(seatHolds(server));
+    if (seats > 0) held.add(seriesKeyOf(server), sign * seats);
+  });
   new Gauge({
     ...common,
     name: "stadion_seats_held",
     help: "Seats that are held and not yet confirmed",
     collect() {
       series.zero(this);
-      for (const server of gameServers.lister.list()) {
-        const held = isBeingDeleted(server) ? 0 : countSeats(seatHolds(server));
-        if (held > 0) series.of(this, fleetLabelsOf(server)).inc(held);
-      }
+      for (const key of held.keys()) series.of(this, labelsOfKey(key)).set(held.of(key));
     },
   });
   gameServers.addHandler({

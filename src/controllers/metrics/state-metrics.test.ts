@@ -11,6 +11,7 @@ import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
+import { BY_NODE } from "../informers.ts";
 import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
 import { stateMetrics } from "./state-metrics.ts";
 
@@ -23,8 +24,12 @@ class FakeInformer<T extends KubeObject> implements Informer<T> {
   readonly lister = {
     get: (key: string) => this.#objects.get(key),
     list: () => [...this.#objects.values()],
-    byIndex: (_index: string, uid: string) =>
-      [...this.#objects.values()].filter((object) => controllerOf(object)?.uid === uid),
+    byIndex: (index: string, value: string) =>
+      [...this.#objects.values()].filter(
+        (object) =>
+          (index === BY_NODE ? (object as KubeObject as GameServer).status?.nodeName : controllerOf(object)?.uid) ===
+          value,
+      ),
   };
   ready = () => Promise.resolve();
   run = () => Promise.resolve();

@@ -11,14 +11,15 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { decideRevision } from "../fleet/decide-revision.ts";
 import { BY_OWNER } from "../informers.ts";
+import { countObjects, Sums } from "../running-totals.ts";
 import { adaptiveBufferMetrics } from "./adaptive-buffer-metrics.ts";
 import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscaler-samples.ts";
 import { capacityMetrics } from "./capacity-metrics.ts";
 import { drainMetrics } from "./drain-metrics.ts";
 import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
-import { type FleetLabels, FleetSeries, fleetLabelsOf } from "./fleet-series.ts";
-import { nodeSamples, playerSamples, type Sample, serversPerNode } from "./game-server-samples.ts";
+import { type FleetLabels, FleetSeries, fleetLabelsOf, labelsOfKey, seriesKeyOf } from "./fleet-series.ts";
+import { NodeOccupancy, playerSamples, type Sample, serversWithPlayers } from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
 import { seatMetrics } from "./seat-metrics.ts";
 import { StateDurations } from "./state-durations.ts";
@@ -50,13 +51,15 @@ const SERVERS_ON_NODE = [
 ];
 
 /**
- * Metrics for game servers, fleets, autoscalers and nodes, under Agones' names. Gauges are read from the caches at
- * scrape time. Counters are updated on events, by the leader only. The returned Runnable samples the nodes.
+ * Metrics for game servers, fleets, autoscalers and nodes, under Agones' names. Gauges are read at scrape time, from
+ * the caches or from running totals of the servers. Counters are updated on events, by the leader only.
+ * The returned Runnable samples the nodes.
  */
 export function stateMetrics(registry: Registry, sources: StateMetricsSources): Runnable {
   const series = new FleetSeries(sources);
+  const occupancy = new NodeOccupancy(sources);
   countServers(registry, sources, series);
-  for (const { name, help, labelNames, read } of gauges(sources)) {
+  for (const { name, help, labelNames, read } of gauges(sources, occupancy)) {
     new Gauge({
       name: `agones_${name}`,
       help,
@@ -76,7 +79,7 @@ export function stateMetrics(registry: Registry, sources: StateMetricsSources): 
   countAllocations(registry, sources, series);
   seatMetrics(registry, sources.gameServers, series);
   endingMetrics(registry, sources, series);
-  return nodeSampler(registry, sources, series);
+  return nodeSampler(registry, sources.clock, occupancy, series);
 }
 
 interface GaugeReading {
@@ -86,9 +89,9 @@ interface GaugeReading {
   readonly read: () => readonly Sample[];
 }
 
-function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
+function gauges(sources: StateMetricsSources, occupancy: NodeOccupancy): readonly GaugeReading[] {
   const fleets = () => sources.fleets.lister.list();
-  const servers = () => sources.gameServers.lister.list();
+  const servers = serversWithPlayers(sources.gameServers);
   const autoscalers = () => sources.autoscalers.lister.list();
   const activeSetOf = (fleet: Fleet) => {
     const sets = sources.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
@@ -172,7 +175,7 @@ function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
       name: "nodes_count",
       help: "Number of nodes, with and without game servers",
       labelNames: ["empty"],
-      read: () => nodeSamples(serversPerNode(sources.nodes.lister.list(), servers())),
+      read: () => occupancy.samples(),
     },
   ];
 }
@@ -184,6 +187,8 @@ const allFleetLabels = (fleets: Informer<Fleet>): FleetLabels[] =>
 
 /** A Fleet has a series for every state, so that an alert on 0 also matches after the controller has restarted. */
 function countServers(registry: Registry, { gameServers, fleets }: StateMetricsSources, series: FleetSeries): void {
+  const counts = new Sums();
+  countObjects(gameServers, (server, sign) => counts.add(`${seriesKeyOf(server)}/${server.status?.state ?? ""}`, sign));
   new Gauge({
     name: "agones_gameservers_count",
     help: "Game servers by state",
@@ -195,10 +200,8 @@ function countServers(registry: Registry, { gameServers, fleets }: StateMetricsS
       for (const fleet of allFleetLabels(fleets))
         for (const type of GAMESERVER_STATES) series.of(this, { type, ...fleet });
       series.zero(this);
-      const groups = Map.groupBy(gameServers.lister.list().map(stateLabelsOf), (labels) =>
-        Object.values(labels).join(),
-      );
-      for (const group of groups.values()) if (group[0]) series.of(this, group[0]).set(group.length);
+      for (const key of counts.keys())
+        series.of(this, { type: key.split("/")[2] ?? "", ...labelsOfKey(key) }).set(counts.of(key));
     },
   });
 }
@@ -236,11 +239,7 @@ function countTransitions(registry: Registry, { gameServers, clock }: StateMetri
 }
 
 /** Periodically samples the number of servers on each node. */
-function nodeSampler(
-  registry: Registry,
-  { nodes, gameServers, clock }: StateMetricsSources,
-  series: FleetSeries,
-): Runnable {
+function nodeSampler(registry: Registry, clock: Clock, occupancy: NodeOccupancy, series: FleetSeries): Runnable {
   const perNode = new Histogram({
     name: "agones_gameservers_node_count",
     help: "Game servers per node, sampled every 15 seconds",
@@ -251,8 +250,7 @@ function nodeSampler(
     name: "state metrics",
     run: async (signal) => {
       while (!signal.aborted) {
-        for (const count of serversPerNode(nodes.lister.list(), gameServers.lister.list()).values())
-          perNode.observe(count);
+        for (const count of occupancy.counts()) perNode.observe(count);
         // Nothing may be scraping.
         series.prune();
         await clock.sleep(NODE_SAMPLE_MS, signal).catch(() => {});

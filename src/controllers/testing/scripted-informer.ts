@@ -5,7 +5,11 @@ import type { InformerHandler } from "#kube/runtime/informer.ts";
 export class ScriptedInformer<T extends KubeObject> {
   readonly #objects = new Map<string, T>();
   readonly #handlers: InformerHandler<T>[] = [];
-  readonly lister = { get: (key: string) => this.#objects.get(key), byIndex: () => [...this.#objects.values()] };
+  readonly lister = {
+    get: (key: string) => this.#objects.get(key),
+    list: () => [...this.#objects.values()],
+    byIndex: () => [...this.#objects.values()],
+  };
 
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);

@@ -66,7 +66,8 @@ export interface Situation {
   readonly request?: RolloutRequest;
   /** How long ago the current version's servers became Ready. Default: 1. */
   readonly upSeconds?: number;
-  readonly seen?: Partial<Observation>;
+  /** `readyFor` and `busyFor` have the uptime of each Ready server, and of each one in use. */
+  readonly seen?: Partial<Observation & Record<"readyFor" | "busyFor", readonly number[]>>;
   readonly isAutoscaled?: boolean;
   /** The API server's error for a write to a set. */
   readonly rejection?: string;
@@ -120,9 +121,13 @@ function fleetOf({ sets, replicas = 20, spec, template, status, request }: Situa
 }
 
 function observationOf({ ready = 0, allocated = 0 }: SetState = {}, { upSeconds = 1, seen }: Situation): Observation {
+  const { readyFor = Array(ready).fill(upSeconds * 1000), busyFor = Array(allocated).fill(upSeconds * 1000) } =
+    seen ?? {};
   return {
-    readyFor: Array(ready).fill(upSeconds * 1000),
-    busyFor: Array(allocated).fill(upSeconds * 1000),
+    uptimes: [
+      ...readyFor.map((ms) => ({ ms, ready: 1, busy: 0 })),
+      ...busyFor.map((ms) => ({ ms, ready: 0, busy: 1 })),
+    ],
     hasSurvived: ready + allocated > 0 && upSeconds >= PROBATION_SECONDS,
     completed: 0,
     replacing: 0,

@@ -2,7 +2,7 @@
 import { addAggregates } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { buildFleet, buildGameServer } from "../../testing/fixtures.ts";
-import type { CapacityKind, FleetView } from "../decide-avoided.ts";
+import { type CapacityKind, copiesOf, type FleetView } from "../decide-avoided.ts";
 
 /** A server's count and capacity under the key `key`, or "none" if it lacks the key. */
 export type Filled = readonly [count: number, capacity: number, state?: GameServerState] | "none";
@@ -22,8 +22,18 @@ function serverOf(kind: CapacityKind, filled: Filled, at: number): GameServer {
   return buildGameServer(`arena-${String(at).padStart(3, "0")}`, state, { status });
 }
 
+/** The part of a view that has these servers, each in a group of its own. */
+export const oneByOne = (servers: readonly GameServer[]) => ({
+  servers: () => servers,
+  groups: () => servers.map((server) => copiesOf(server)),
+});
+
 /** A fleet of these servers, whose template has the key with `fresh`; its status is the sum over the servers. */
-export function viewOf(kind: CapacityKind, fresh: readonly [number, number], filled: readonly Filled[]): FleetView {
+export function viewOf(
+  kind: CapacityKind,
+  fresh: readonly [number, number],
+  filled: readonly Filled[],
+): FleetView & ReturnType<typeof oneByOne> {
   const servers = filled.map((each, at) => serverOf(kind, each, at));
   let totals = addAggregates({}, {});
   for (const each of filled) {
@@ -40,5 +50,5 @@ export function viewOf(kind: CapacityKind, fresh: readonly [number, number], fil
       ...(kind === "counter" ? { counters: { key: totals } } : { lists: { key: totals } }),
     },
   });
-  return { fleet, servers: () => servers, nodes: new Map([["node-1", { ready: filled.length, allocated: 0 }]]) };
+  return { fleet, ...oneByOne(servers), nodes: new Map([["node-1", { ready: filled.length, allocated: 0 }]]) };
 }

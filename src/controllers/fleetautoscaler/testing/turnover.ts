@@ -3,7 +3,7 @@ import { buildSet, IN_SET } from "../../testing/fixtures.ts";
 import type { Start } from "../decide-avoided.ts";
 import { decideCapacity } from "../decide-capacity.ts";
 import { MAX_STARTS } from "../decide-new-server.ts";
-import { type Filled, viewOf } from "./fleet-view-fixture.ts";
+import { type Filled, oneByOne, viewOf } from "./fleet-view-fixture.ts";
 
 export interface Day {
   /** The capacity of the next server that becomes Ready. */
@@ -75,5 +75,5 @@ function decide({ template, buffer, max }: Day, servers: readonly Server[], star
   }));
   const sets = [buildSet("set", servers.length, {}, { spec: { template: view.fleet.spec.template } })];
   const policy = { key: "key", bufferSize: buffer, maxCapacity: BigInt(max) };
-  return decideCapacity("counter", policy, { ...view, sets, starts, servers: () => named }).replicas;
+  return decideCapacity("counter", policy, { ...view, sets, starts, ...oneByOne(named) }).replicas;
 }
