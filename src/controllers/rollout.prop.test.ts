@@ -78,7 +78,10 @@ test.each([false, true])(
         for (const each of steps) take(model, each);
         const upperBound = 40 + 8 * model.sets;
         let rounds = 0;
-        while (model.missing() !== undefined && rounds++ < upperBound) model.round();
+        while (model.missing() !== undefined && rounds++ < upperBound) {
+          model.round();
+          model.endBlockingMatch();
+        }
         expect(model.missing()).toBeUndefined();
         expect(model.violations).toEqual([]);
       }),
@@ -168,3 +171,25 @@ test.each([true, false])(
     expect(model.missing()).toBeUndefined();
   },
 );
+
+test("a release together with a scale-down keeps a Ready server, although another node has a starting one", () => {
+  const model = new ModelFleet({
+    replicas: 4,
+    maxSurge: 1,
+    maxUnavailable: 1,
+    type: "RollingUpdate",
+    scheduling: "Packed",
+    fix: true,
+  });
+  model.fleetPass(Number.POSITIVE_INFINITY);
+  model.setPasses(Number.POSITIVE_INFINITY);
+  // Every second server is on the emptier node.
+  model.becomeReady(1);
+  model.becomeReady(2);
+  model.updateSetStatus(0);
+  model.fleetPass(Number.POSITIVE_INFINITY);
+  model.change(1, 1);
+  model.fleetPass(Number.POSITIVE_INFINITY);
+  model.setPasses(Number.POSITIVE_INFINITY);
+  expect([model.available, model.living, model.violations]).toEqual([1, 1, []]);
+});

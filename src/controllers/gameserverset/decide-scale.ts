@@ -1,8 +1,9 @@
 import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
-import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { decidePlayerWaits, type PlayerWaitSnapshot } from "./decide-player-waits.ts";
@@ -42,6 +43,8 @@ export interface ScaleSnapshot extends Surroundings, Pick<PlayerWaitSnapshot, "w
   readonly replacementBudget: number;
   /** A rollout needs room, which only servers on available nodes can free. */
   readonly isMakingRoom?: boolean;
+  /** See `isInRollout`. */
+  readonly isInRollout?: () => boolean;
   /** Servers without a node that must be created again. */
   readonly withdrawn?: readonly GameServer[];
 }
@@ -149,6 +152,19 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
 }
 
 /**
+ * True if the set is being replaced, or shares its fleet's replicas with another. The rollout then counts on the set's Ready
+ * servers, so a scale-down takes the starting ones first, whatever their nodes.
+ */
+export const isInRollout = (
+  set: GameServerSet,
+  fleet: Fleet | undefined,
+  fleetSets: readonly GameServerSet[],
+): boolean =>
+  !!fleet &&
+  (fleetSets.some(({ metadata, spec }) => metadata.uid !== set.metadata.uid && spec.replicas > 0) ||
+    !hasTemplateOf(fleet, set));
+
+/**
  * The servers to delete to lose `count` replicas. Marked servers go first, after those that may never become Ready. An idle replacement
  * goes with its marked server. A set that is making room keeps the Ready servers that would free none until last.
  */
@@ -166,7 +182,8 @@ function surplusServers(
   const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
   const others = up.filter((server) => isDeletable(server) && !involved.has(server));
   // A replacement is among the others once the mark has been withdrawn, as after an uncordon.
-  const goesFirst = (server: GameServer): boolean => !isActive(server) && (involved.size > 0 || isReplacement(server));
+  const keepsReady = involved.size > 0 || !!snapshot.isInRollout?.();
+  const goesFirst = (server: GameServer): boolean => !isActive(server) && (keepsReady || isReplacement(server));
   const moving = [...inOrder(waiting), ...idlePairs.map(({ marked, replacement }) => [replacement, marked])];
   const replicas = [
     ...inOrder(others.filter(goesFirst)),

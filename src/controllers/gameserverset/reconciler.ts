@@ -26,7 +26,7 @@ import { hasLostOwner } from "../server-owners.ts";
 import { neededReplicas, SHORT_DELAY_MS } from "./back-off.ts";
 import { decideOverflow, mayOverflow } from "./decide-overflow.ts";
 import { decideUnlinks, isReplacement, replacementSurge } from "./decide-replacements.ts";
-import { decideScale, type ScaleDecision } from "./decide-scale.ts";
+import { decideScale, isInRollout, type ScaleDecision } from "./decide-scale.ts";
 import { makesRoom } from "./making-room.ts";
 import { DEFAULT_LIMITS, type GameServerSetOptions } from "./options.ts";
 import type { Steady } from "./roster.ts";
@@ -188,6 +188,7 @@ export class SetReconciler {
       creationBudget: predecessors.awaited.length > 0 ? 0 : Math.min(failures.budget(now), test.budget),
       surge: isHeld ? 0 : replacementSurge(set, fleet, fleetSets),
       isMakingRoom,
+      isInRollout: () => isInRollout(set, fleet, fleetSets),
       availabilityOf,
       needsRoom: (server) => fleet?.spec.strategy?.type === "Recreate" && fitsNowhere(server),
       withdrawn: memory.badNodes.withdraw(starting.filter(fitsNowhere)),

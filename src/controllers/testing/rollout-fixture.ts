@@ -8,11 +8,12 @@ import { setCondition } from "#api/meta/conditions.ts";
 import { type IntOrString, scaledValue } from "#api/meta/int-or-string.ts";
 import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 import type { Sizes } from "../fleet/decide-carry.ts";
+import { isRejected } from "../fleet/decide-outcomes.ts";
 import { decideRevision } from "../fleet/decide-revision.ts";
 import { decideRollout } from "../fleet/decide-rollout.ts";
 import { decideSets } from "../fleet/decide-sets.ts";
 import { decideStatus as decideFleetStatus } from "../fleet/decide-status.ts";
-import { decideScale } from "../gameserverset/decide-scale.ts";
+import { decideScale, isInRollout } from "../gameserverset/decide-scale.ts";
 import { decideStatus } from "../gameserverset/decide-status.ts";
 import { buildFleet, buildGameServer, buildSet } from "./fixtures.ts";
 
@@ -110,7 +111,7 @@ export class ModelFleet {
     const plan = decideRollout({ fleet, revisions, observation: undefined, isAutoscaled: false, surges, now: 0 });
     const { current, old } = plan;
     const { sizes, remove } = decideSets(fleet, plan, this.#fix);
-    this.#check(current, old, sizes);
+    this.#check(current, old, sizes, "carrier" in plan.sizing);
     for (const [set, replicas] of sizes.old) write(() => this.#scale(set, replicas));
     for (const { metadata } of remove)
       if (this.#of(metadata.name).length === 0)
@@ -188,6 +189,14 @@ export class ModelFleet {
     for (let each = 0; each < this.#sets.length; each++) this.updateSetStatus(each);
   }
 
+  /** Ends one use of a server if matches leave no room for the first server of an untried revision, which waits for that. */
+  endBlockingMatch(): void {
+    const { stableGameServerSet, started } = this.#fleet.status?.rollout ?? {};
+    const inUse = this.#living.filter((server) => !isDeletable(server));
+    const state = inUse[0]?.status?.state;
+    if (state && stableGameServerSet && !started && inUse.length >= this.maxLiving) this.#change(state, "Shutdown", 0);
+  }
+
   /** Describes why the fleet has not converged, or returns undefined if it has. */
   missing(): string | undefined {
     const desired = this.#fleet.spec.replicas ?? 0;
@@ -201,7 +210,11 @@ export class ModelFleet {
       if (set.spec.replicas > (this.#fix ? 0 : servers.length)) return `${set.metadata.name} wants servers`;
       busy += servers.length;
     }
-    const wanted = Math.max(0, Math.min(desired, (this.#surges ? this.maxLiving : desired) - busy));
+    // Players need another server while those of a rejected build are in use.
+    const rollout = this.#fleet.status?.rollout ?? {};
+    const hasRejected = this.#sets.some((set) => set !== current && isRejected(rollout, set));
+    const least = hasRejected && this.#fleet.spec.strategy?.type === "RollingUpdate" ? 1 : 0;
+    const wanted = Math.min(desired, Math.max(least, (this.#surges ? this.maxLiving : desired) - busy));
     const servers = this.#of(current.metadata.name);
     const used = servers.filter((server) => !isDeletable(server)).length;
     // When old matches fill the fleet, the set may keep asking for one server that is in use.
@@ -212,7 +225,7 @@ export class ModelFleet {
   }
 
   /** Checks the worst-case effect of a decision against the invariants, whether or not it is fully applied. */
-  #check(current: GameServerSet | undefined, old: readonly GameServerSet[], sizes: Sizes): void {
+  #check(current: GameServerSet | undefined, old: readonly GameServerSet[], sizes: Sizes, isCarried: boolean): void {
     const { spec, status } = this.#fleet;
     const desired = spec.replicas ?? 0;
     const next = (set: GameServerSet) => (set === current ? sizes.current : (sizes.old.get(set) ?? set.spec.replicas));
@@ -230,10 +243,14 @@ export class ModelFleet {
     if (after > Math.max(maxTotal, before)) this.violations.push(`${after} servers are wanted, at most ${maxTotal}`);
     if (!this.#fix || desired === 0 || old.length === 0) return;
 
+    // A rolling update allows for any order of deletion. While an old set carries the fleet, sizes rely on the one that `#setPass` checks.
+    const lost = (set: GameServerSet, spec: number) => readyLost(set, spec, isCarried);
     const oldLoss = old.reduce((total, set) => total + lost(set, next(set)) - lost(set, set.spec.replicas), 0);
     const ready = sum((set) => (set.status?.readyReplicas ?? 0) - lost(set, set.spec.replicas));
     const share = Math.max(1, scaledValue(maxUnavailable, status?.readyReplicas ?? 0, false));
-    const minReady = Math.min((status?.readyReplicas ?? 0) - Math.min(share, desired), desired);
+    // A carrier follows a scale-down at once, so it keeps no Ready server for a replica that is in use.
+    const idle = isCarried ? desired - sum(busyIn) : desired;
+    const minReady = Math.min((status?.readyReplicas ?? 0) - Math.min(share, desired), idle);
     if (oldLoss > 0 && ready - oldLoss < minReady)
       this.violations.push(`${oldLoss} of ${ready} Ready servers go, ${minReady} must stay`);
   }
@@ -273,7 +290,11 @@ export class ModelFleet {
       surge: 1,
       replacementBudget: 1,
       creationBudget: 64,
+      isInRollout: () => isInRollout(set, this.#fleet, this.#sets),
     });
+    const keepsStarting = servers.some((each) => each.status?.state === "Scheduled" && !remove.includes(each));
+    if (keepsStarting && remove.some(isActive) && !hasTemplateOf(this.#fleet, set))
+      this.violations.push("an old set removes a Ready server, and keeps a starting one");
     const going = new Set(remove.slice(0, maxWrites));
     for (const server of going)
       if (!isDeletable(server)) this.violations.push(`${server.status?.state} server is removed`);
@@ -306,9 +327,11 @@ export class ModelFleet {
 }
 
 /** The most Ready servers that a set can lose when it is scaled to `spec`. */
-function lost({ status }: GameServerSet, spec: number): number {
+function readyLost({ status }: GameServerSet, spec: number, startingGoFirst: boolean): number {
   const { replicas = 0, readyReplicas = 0, allocatedReplicas = 0, reservedReplicas = 0 } = status ?? {};
-  return Math.min(readyReplicas, Math.max(0, replicas - Math.max(spec, allocatedReplicas + reservedReplicas)));
+  const busy = allocatedReplicas + reservedReplicas;
+  const going = replicas - Math.max(spec, busy) - (startingGoFirst ? replicas - busy - readyReplicas : 0);
+  return Math.min(readyReplicas, Math.max(0, going));
 }
 
 const withState = (server: GameServer, state: GameServerState): GameServer => ({
