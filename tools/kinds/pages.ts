@@ -110,11 +110,13 @@ const POD_TEMPLATE =
 const OBJECT_META = "[ObjectMeta](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/object-meta/)";
 const CONDITION = "[as in Kubernetes](../conditions.md)";
 
-/** Groups of fields that repeat an earlier group with small differences, by kind and path. */
+/** Groups of fields that are described at another path or on another page, by kind and path. */
 const REPEATED: Readonly<Record<string, string>> = {
   "FleetAutoscaler spec.policy.schedule.policy": "those of `spec.policy`, without the types Schedule and Chain",
   "FleetAutoscaler spec.policy.chain":
     "those of `spec.policy`, without the type Chain. Each entry also has a unique `id`, which at most one may omit",
+  "GameServerAllocation spec.required": "`spec.selectors`",
+  "GameServerAllocation spec.preferred": "`spec.selectors`",
   "GameServerAllocation spec.wasm.from.url": "[FleetAutoscaler](fleetautoscaler.md), its `spec.policy.webhook`",
   "GameServerAllocation status.ports": "[GameServer](gameserver.md#status), its `status.ports`",
   "GameServerAllocation status.addresses": "[GameServer](gameserver.md#status), its `status.addresses`",
