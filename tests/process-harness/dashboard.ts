@@ -1,10 +1,12 @@
 /** Runs `stadion dashboard` and inspects its page. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
+import { parse } from "yaml";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import type { Frame } from "#dashboard/protocol.ts";
@@ -40,6 +42,19 @@ export async function readFrame(dashboard: DashboardProcess, query: string): Pro
     return JSON.parse(line.slice("data: ".length));
   }
   throw new Error(`the dashboard sent no frame for ${query}`);
+}
+
+interface Role {
+  readonly metadata: { readonly name: string };
+  readonly rules: readonly Readonly<
+    Record<"apiGroups" | "resources" | "verbs", string[]> & { resourceNames?: string[] }
+  >[];
+}
+
+/** The read-only ClusterRole that the manual gives. */
+export function viewerRole(): Role {
+  const manual = readFileSync(new URL("../../docs/reference/dashboard.md", import.meta.url), "utf8");
+  return parse(/```yaml\n([^`]*kind: ClusterRole[^`]*)```/.exec(manual)?.[1] ?? "");
 }
 
 export const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });

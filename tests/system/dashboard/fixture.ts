@@ -6,6 +6,7 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, vi } from "vitest";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { podMatchLog } from "#cli/match/pod-match-log.ts";
 import type { Frame } from "#dashboard/protocol.ts";
 import { startDashboard } from "#dashboard/server.ts";
 import { createClient } from "#kube/api-client.ts";
@@ -56,7 +57,8 @@ export async function setUp({
     await before(sent);
     return direct.exchange(sent);
   });
-  const transport = { ...direct, exchange };
+  const [watch, log] = [vi.fn(direct.watch), vi.fn(direct.text)];
+  const transport = { ...direct, exchange, watch, text: log };
   const labels = { cluster: "test", namespace: "default", commandPrefix: "stadion", curl: async () => "" };
   const dashboard = await startDashboard({
     ...labels,
@@ -65,6 +67,10 @@ export async function setUp({
     clock,
     port: 0,
     readOnly,
+    matchLog: ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
+      const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
+      return podMatchLog({ client: createClient(transport), transport, warn: () => {}, signal }, match, options);
+    },
   });
   onTestFinished(async () => {
     await dashboard[Symbol.asyncDispose]();
@@ -96,7 +102,8 @@ export async function setUp({
       return frame;
     });
   const writes = () => exchange.mock.calls.filter(([{ method }]) => method !== "GET");
-  return { client, folder, dashboard, call, expectFrame, writes };
+  const requests = () => [exchange, watch, log].flatMap(({ mock }) => mock.calls.map(([sent]) => sent));
+  return { client, folder, dashboard, send, call, expectFrame, writes, requests };
 }
 
 export const signIn = async (url: string) => (await fetch(url, { redirect: "manual" })).headers.get("set-cookie");

@@ -89,7 +89,10 @@ export const LOCAL_LIMITS: LimitTables = {
   dashboard: [
     ["Charts", `The last ${time(history.VISIBLE_SAMPLES * history.SAMPLE_MS)}`],
     ["Ended servers", `All records, and ${count(ended.MAX_ENDED)} servers that ended while it ran`],
-    ["Ended matches", `All records, ${count(ended.MAX_ENDED)} that failed and ${count(ended.MAX_ENDED)} others`],
+    [
+      "Ended matches",
+      `The history, all records, ${count(ended.MAX_ENDED)} that failed and ${count(ended.MAX_ENDED)} others`,
+    ],
     ["A timeline", `The last ${count(timelines.MAX_TRANSITIONS)} entries`],
     ["A log", `The last ${count(views.MAX_LOG_LINES)} lines`],
     ["A template diff", `${count(views.MAX_DIFF_LINES)} lines`],

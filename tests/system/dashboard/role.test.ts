@@ -1,0 +1,49 @@
+import { expect, test } from "vitest";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
+import { VIEWS } from "#dashboard/view-query.ts";
+import type { TransportRequest } from "#kube/transport/transport.ts";
+import { describeMatch } from "#rules/match/describe.ts";
+import { matchMetadata } from "#rules/match/names.ts";
+import { transition } from "#rules/match/transition.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
+import { storedServer, viewerRole } from "#tests/process-harness/dashboard.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { setUp } from "./fixture.ts";
+
+const PATH = /^\/(?:api|apis\/([^/]+))\/[^/]+(?:\/namespaces\/[^/]+)?\/([^/]+)(?:\/([^/]+))?(\/[^/]+)?$/;
+
+function permissionFor({ method, path, query }: TransportRequest): string {
+  const [, group = "", resource, name, subresource = ""] = PATH.exec(path) ?? [];
+  const read = name ? "get" : query?.watch ? "watch" : "list";
+  const verb = method === "GET" ? read : method === "POST" ? "create" : method;
+  return `${verb} ${group}/${resource}${subresource}${resource === "secrets" ? ` ${name}` : ""}`;
+}
+
+test("the manual's read-only role has exactly the permissions that the pages use", async () => {
+  const { client, send, call, expectFrame, requests } = await setUp();
+  const fleet = await client.create(FLEETS, fleetOf("arena", 1));
+  const idle = await client.create(GAMESERVERS, storedServer({ name: "arena" }));
+  const request = { metadata: matchMetadata<string>({}, {}, "m") };
+  const server = await client.update(GAMESERVERS, transition(idle, { type: "Allocate", request, now: Date.now() }));
+  const names = { namespace: "default", name: "arena" };
+  await client.create(PODS, {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: names,
+    spec: { containers: [{ name: "game", image: "game" }] },
+  });
+  await expectFrame("view=matches", { view: { running: 1 } });
+  await call("/api/match-log", { ...names, uid: describeMatch(server).matchUid });
+  await call("/api/logs?namespace=default&name=arena");
+  await call("/api/dry-run", { namespace: "default", manifest: "spec: {}" });
+  await call("/api/diff", { ...names, uid: fleet.metadata.uid });
+  await client.update(GAMESERVERS, { ...server, status: { ...server.status, state: "Shutdown" } });
+
+  const granted = viewerRole().rules.flatMap(({ apiGroups: [group], resources, verbs, resourceNames = [] }) =>
+    resources.flatMap((resource) => verbs.map((verb) => [verb, `${group}/${resource}`, ...resourceNames].join(" "))),
+  );
+  // A page's own watches last only while it is open.
+  for (const view of VIEWS) await send(`/api/view?view=${view}&namespace=default&name=arena`);
+  await eventually(async () => expect([...new Set(requests().map(permissionFor))].sort()).toEqual(granted.sort()));
+});
