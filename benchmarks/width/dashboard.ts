@@ -35,7 +35,9 @@ export class Dashboard {
   async start(): Promise<Usage> {
     this.#server ??= await launch(this.#dataDir);
     const server = this.#server;
-    await until(async () => (await readFrame(server, "view=allocate")).view.type !== "loading", TIMEOUT_MS);
+    // The page of an unknown match waits for the history too.
+    const query = "view=match&namespace=default&name=absent";
+    await until(async () => (await readFrame(server, query)).view.type !== "loading", TIMEOUT_MS);
     return totalUsage(server.pid);
   }
 
@@ -61,13 +63,17 @@ export class Dashboard {
   }
 
   /** Returns the CPU time of the page's main thread, and the size of its JavaScript heap. */
-  async render(view: string, query: string): Promise<Usage> {
+  async render(view: string, query: string, typed = ""): Promise<Usage> {
     const tab = this.#tab;
     if (!tab) throw new Error("no tab is open");
     const session = await tab.context().newCDPSession(tab);
     await session.send("Performance.enable", { timeDomain: "threadTicks" });
     await go(tab, view, query);
     await until(() => tab.evaluate<boolean>(IS_SHOWN), TIMEOUT_MS);
+    for (const key of typed) {
+      await tab.getByRole("searchbox").focus();
+      await Promise.all([tab.waitForResponse(/api\/view/), tab.keyboard.type(key)]);
+    }
     await tab.evaluate("new Promise((painted) => requestAnimationFrame(() => setTimeout(painted)))");
     const { metrics } = await session.send("Performance.getMetrics");
     await session.detach();

@@ -37,6 +37,8 @@ interface Steps {
 /** One call is too short to measure. */
 export const CALLS: number = scaled(20);
 
+const KEYS = 8;
+
 export const command = (line: string, { before, effect, ...options }: Steps & CommandOptions = {}): Row => ({
   ...{ name: `stadion ${line}`, before, effect },
   run: (stage) => stage.stadion(line, options),
@@ -81,6 +83,16 @@ export function page(view: ViewQuery["view"], query = ""): readonly Row[] {
     run: (stage) => stage.dashboard.render(view, stage.fill(query)),
   };
   return hasChromium ? [data, rendering] : [data];
+}
+
+/** Types the first letters of a search into Matches, and waits for the result of each. */
+export function typing(text: string): readonly Row[] {
+  const row: Row = {
+    name: `chromium typing ×${KEYS}`,
+    before: (stage) => stage.dashboard.openTab(),
+    run: (stage) => stage.dashboard.render("matches", "", stage.fill(text).slice(0, KEYS)),
+  };
+  return hasChromium ? [row] : [];
 }
 
 /** From the dashboard's start until it has read the cluster. */

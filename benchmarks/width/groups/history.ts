@@ -2,7 +2,7 @@
 import { MATCHHISTORIES } from "#api/endings/history.ts";
 import { DEFAULT_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
 import { fillHistory } from "../../fleets/stored-ends.ts";
-import { command, type Group } from "../row.ts";
+import { command, dashboardStart, type Group, page, typing } from "../row.ts";
 
 export const history: Group = {
   name: "history",
@@ -15,6 +15,12 @@ export const history: Group = {
     Object.assign(stage.names, { match, server, uid: matchUid });
   },
   rows: [
+    dashboardStart,
+    ...page("matches"),
+    ...page("matches", "q={match}"),
+    ...page("matches", "hours=12&outcome=Failed"),
+    ...page("match", "name={server}&uid={uid}"),
+    ...typing("{match}"),
     command("match list --ended"),
     command("match list --ended --outcome Failed -o json"),
     command("match get --server {server} --uid {uid}"),
