@@ -42,7 +42,7 @@ export const isReplaced = (server: GameServer): boolean =>
 const runningEntry = (server: GameServer): MatchEntry =>
   running.getOrInsertComputed(server, () => {
     const state = isReplaced(server) ? "Replaced" : readMatch(server).isLoading ? "Loading" : "Running";
-    const row = rowOf(knownMatch(server), { state, phase: state === "Loading" ? "Starting" : "Allocated" });
+    const row = rowOf(knownMatch(server), { state, phase: state === "Running" ? "Allocated" : "Starting" });
     return new MatchEntry(row, () => {
       const { texts = [], ...names } = searchableServer(server);
       return { ...names, texts: [...texts, state] };

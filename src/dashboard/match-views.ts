@@ -14,7 +14,7 @@ import { paginate, refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 
 const CHARTED_HOURS = 24;
-const MAX_GAPS = 5;
+const MAX_GAPS = 3;
 
 type Period = Pick<HistoryGap, "from" | "to">;
 

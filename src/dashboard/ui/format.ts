@@ -11,11 +11,11 @@ export const formatMinute: (time: number) => string = new Intl.DateTimeFormat("e
   hourCycle: "h23",
 }).format;
 
-export const formatDateTime: (time: number) => string = new Intl.DateTimeFormat("en", {
-  dateStyle: "medium",
-  timeStyle: "medium",
-  hourCycle: "h23",
-}).format;
+const DATE_TIME = new Intl.DateTimeFormat("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
+
+export const formatDateTime: (time: number) => string = DATE_TIME.format;
+
+export const formatPeriod = (from: number, to: number): string => DATE_TIME.formatRange(from, to);
 
 export const plural = (count: number, one: string, many = `${one}s`): string =>
   `${formatNumber(count)} ${count === 1 ? one : many}`;

@@ -3,6 +3,7 @@
  * @module-tag slow
  * @module-tag full
  */
+import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import type { MatchesView, MatchLog } from "#dashboard/match-protocol.ts";
@@ -73,9 +74,10 @@ test.each(ENDS)("the end $name", async (end) => {
 });
 
 test("the end of a match that the wrapper finds empty", async () => {
-  const game = "trap 'exit 0' TERM; echo up; while :; do sleep 0.2; done";
-  const flags = ["--ready-on-log=up", "--players-command=echo 0", "--max-empty-seconds=10"];
-  await cluster.stadion(["run", "--name=empty", ...flags, "--", "sh", "-c", game]);
+  const file = join(cluster.home, "players");
+  const game = `trap 'rm "$0"; exit 0' TERM; echo 0 > "$0"; echo up; while :; do sleep 0.2; done`;
+  const flags = ["--ready-on-log=up", `--players-command=cat ${file}`, "--max-empty-seconds=10"];
+  await cluster.stadion(["run", "--name=empty", ...flags, "--", "sh", "-c", game, file]);
   await allocate(rig, "empty", " --match-id empty");
   const summary = /no players for 10 seconds/;
   await checkEnd(rig, { name: "empty", steps: [], outcome: "Completed", endCause: "Completed", summary });
@@ -105,7 +107,7 @@ test("an ended match without an ID has its log in the dashboard", async () => {
 });
 
 test.each([
-  ["reused", { reuse: { maxMatches: 10 } }, "shutdown", expect.stringMatching(/^[^\n]*\nabout to exit[^\n]*$/)],
+  ["reused", { reuse: { maxMatches: 10 } }, "shutdown", expect.stringMatching(/^about to exit.*$/)],
   ["same-process", {}, "ready", ""],
 ])("a match without an ID never gets the lines of another match on a %s server", async (name, spec, end, last) => {
   await applyFleet(rig, name, spec);

@@ -96,3 +96,37 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   await link(page, "The search also finds 1 match").click();
   await shows(main, "0 running · At least 1 ended");
 });
+
+test.skipIf(!hasChromium)(
+  "an open page gains a save's lines, and servers show their usage",
+  { timeout: 240_000 },
+  async () => {
+    const game = "trap 'sleep 2; echo saved; exit 0' TERM; seq 1200; echo up; while :; do sleep 0.2; done";
+    await cluster.stadion(["run", "--name=saver", "--memory=200Mi", "--ready-on-log=up", "--", "sh", "-c", game]);
+    await cluster.stadion("allocate saver --match-id saving");
+    await using dashboard = await runDashboard("--data-dir", cluster.dataDir);
+    await using browser = await startChromium();
+    const page = await browser.newPage();
+    await page.goto(`${dashboard.url}#/servers`);
+    await link(page, "Memory").click();
+    // A shell needs less than Node.js, whose servers would come first by name too.
+    await shows(page.getByRole("row").last(), /^saver.*\dMi/);
+    expect(await page.locator("th[aria-sort]").textContent()).toBe("Memory");
+    expect(await accessibilityViolations(page)).toEqual([]);
+    await page.getByRole("link", { name: /^saver-/ }).click();
+    await shows(region(page, "Memory and CPU"), /\dMi of 200Mi/);
+    await shows(page.getByRole("main"), /Only the last 1,000 lines.*logs saver-/);
+    await link(page, "Open the match").click();
+    await shows(region(page, "Log"), /up$/);
+    await cluster.stadion("match end saving");
+    await shows(region(page, "Log"), "saved");
+    await shows(region(page, "Details"), "StopClean");
+
+    await link(page, "Matches").click();
+    await page.getByLabel("Fleet").selectOption("saver");
+    await page.getByLabel("Outcome", { exact: true }).selectOption("Completed");
+    await page.getByRole("link", { name: /: 1 Completed/ }).click();
+    await shows(region(page, "Totals"), /^1 Completed$/);
+    expect(await page.locator('td[data-title="Match"]').allTextContents()).toEqual(["saving"]);
+  },
+);

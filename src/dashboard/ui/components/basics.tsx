@@ -98,7 +98,7 @@ export const Scroller = ({ label, kind = "", children }: Parent<{ label: string;
 
 export interface Column<Row> {
   readonly title: string;
-  readonly class?: "number" | "fill" | "wrap" | "wide";
+  readonly class?: "number" | "fill" | "wrap" | "wide" | "prose";
   /** Left out on a phone, as is any cell without a value. */
   readonly minor?: boolean;
   /** Makes the heading a link that sorts by this column, largest first. */

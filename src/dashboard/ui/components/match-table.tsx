@@ -28,7 +28,7 @@ function Name({ match }: { match: MatchRow }): VNode {
   const name = world ? `World ${world}` : matchId;
   return (
     <>
-      <a class="name" title={name} href={matchHref(match)}>
+      <a title={name} href={matchHref(match)}>
         {name || "No ID"}
       </a>
       {!world && otherIds > 0 && <div class="names muted">and {plural(otherIds, "other ID")}</div>}
@@ -45,7 +45,7 @@ const columnsOf = (matches: readonly MatchRow[], frame: Frame): (Column<MatchRow
   { title: "Match", cell: (match) => <Name match={match} /> },
   {
     title: "Status",
-    class: "fill",
+    class: "prose",
     cell: (match) => (
       <>
         <MatchBadges match={match} />
@@ -56,27 +56,14 @@ const columnsOf = (matches: readonly MatchRow[], frame: Frame): (Column<MatchRow
   {
     title: "Fleet",
     minor: true,
-    cell: ({ server, fleet }) =>
-      fleet ? (
-        <a class="name" href={fleetHref({ ...server, name: fleet })}>
-          {fleet}
-        </a>
-      ) : (
-        "–"
-      ),
+    cell: ({ server, fleet }) => (fleet ? <a href={fleetHref({ ...server, name: fleet })}>{fleet}</a> : "–"),
   },
   {
     title: "Server",
     class: "wide",
     // A server's page shows its latest match, which may be another one.
     cell: ({ server, endedAt }) =>
-      endedAt === undefined ? (
-        <a class="name" href={serverHref(server, server.uid)}>
-          {server.name}
-        </a>
-      ) : (
-        <span class="name">{server.name}</span>
-      ),
+      endedAt === undefined ? <a href={serverHref(server, server.uid)}>{server.name}</a> : server.name,
   },
   matches.some(({ run }) => run) && { title: "Run", class: "number", cell: ({ run }) => run ?? "–" },
   { title: "Duration", class: "number", cell: (match) => durationOf(match) ?? "–" },

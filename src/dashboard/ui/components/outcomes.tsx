@@ -9,7 +9,7 @@ import {
   type Outcome,
   type OutcomeCounts,
 } from "../../match-protocol.ts";
-import { formatDateTime, formatMinute, formatNumber, plural } from "../format.ts";
+import { formatDateTime, formatMinute, formatNumber, formatPeriod, plural } from "../format.ts";
 import { hrefWith } from "../route.ts";
 import { Card, Notice } from "./basics.tsx";
 import { Mark } from "./status.tsx";
@@ -90,7 +90,7 @@ function describeGap({ namespace, from, to }: HistoryGap, withNamespace: boolean
   const where = withNamespace ? ` in namespace ${namespace}` : "";
   return from === undefined
     ? `The history${where} begins on ${formatDateTime(to)}.`
-    : `Ends${where} from about ${formatDateTime(from)} to ${formatDateTime(to)} may be missing.`;
+    : `Ends${where} may be missing for ${formatPeriod(from, to)}.`;
 }
 
 /** That a history begins somewhere is no cause for a warning. */

@@ -52,7 +52,7 @@ const runningColumns = ({ servers, hasResources }: ServersView, sort?: string): 
     minor: true,
     cell: ({ node, nodeNotice }) => (
       <div class="row tight" title={nodeNotice?.cause}>
-        <span class="name">{node || "–"}</span>
+        {node || "–"}
         {nodeNotice && <NodeBadge notice={nodeNotice} />}
       </div>
     ),
@@ -63,18 +63,18 @@ const runningColumns = ({ servers, hasResources }: ServersView, sort?: string): 
 const ENDED_COLUMNS: readonly Column<ServerRow>[] = [
   {
     title: "Cause",
-    class: "fill",
+    class: "prose",
     cell: ({ ending }) =>
       ending && (
-        <>
+        <div>
           {ending.summary}
           <LastLine ending={ending} />
-        </>
+        </div>
       ),
   },
   { title: "Version", cell: (server) => (server.image || server.revision ? <Version {...server} /> : "–") },
   { title: "Match", class: "number", minor: true, cell: ({ ending }) => (ending && describeMatch(ending)) ?? "–" },
-  { title: "Exit code", class: "number", cell: ({ ending }) => (ending && describeExit(ending)) ?? "–" },
+  { title: "Exit code", class: "number", minor: true, cell: ({ ending }) => (ending && describeExit(ending)) ?? "–" },
   {
     title: "Ended",
     class: "number",
@@ -182,9 +182,7 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
                 title: "Name",
                 cell: (server) => (
                   <>
-                    <a class="name" href={serverHref(server, server.ending && server.uid)}>
-                      {server.name}
-                    </a>
+                    <a href={serverHref(server, server.ending && server.uid)}>{server.name}</a>
                     <Similar server={server} />
                     <Names server={server} />
                   </>
@@ -195,13 +193,7 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
               {
                 title: "Fleet",
                 cell: ({ namespace, fleet }) =>
-                  fleet ? (
-                    <a class="name" href={fleetHref({ namespace, name: fleet })}>
-                      {fleet}
-                    </a>
-                  ) : (
-                    "–"
-                  ),
+                  fleet ? <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a> : "–",
               },
               ...(ended ? ENDED_COLUMNS : runningColumns(view, route.sort)),
             ]}
