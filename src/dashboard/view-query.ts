@@ -8,11 +8,11 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { isDns1123Subdomain } from "#api/meta/names.ts";
 import { badRequest } from "#api/meta/status.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
+import type { Source } from "#diagnosis/watch/source.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { HOUR_MS } from "./match-protocol.ts";
 import type { Ref } from "./protocol.ts";
 import { Search } from "./search.ts";
-import type { Source } from "./source.ts";
 
 export const VIEWS = [
   "overview",

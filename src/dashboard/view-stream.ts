@@ -7,6 +7,7 @@ import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, readImageMap } from "#api/stadion/image-map.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
+import { Source } from "#diagnosis/watch/source.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
 import { revisionSelector } from "#rules/fleet/rollout.ts";
@@ -19,7 +20,6 @@ import type { Backend } from "./options.ts";
 import { type Frame, MAX_CHOICES, type View } from "./protocol.ts";
 import { serverView } from "./server-page.ts";
 import { endedView, fallbacksOf, serversView } from "./server-views.ts";
-import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 

@@ -1,9 +1,9 @@
-/** Watches a cluster for `notify`, through the dashboard's cache. The cluster may start later, or go away. */
+/** Watches a cluster for `notify`. The cluster may start later, or go away. */
 import { isForbidden } from "#api/meta/status.ts";
-import { diagnosisOf } from "#dashboard/allocation-status.ts";
-import { ClusterCache } from "#dashboard/cluster-cache.ts";
 import { conditionsIn, failuresIn } from "#diagnosis/notices.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
+import { ClusterWatch } from "#diagnosis/watch/cluster-watch.ts";
+import { diagnosisOf } from "#diagnosis/watch/diagnose-watch.ts";
 import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";
@@ -15,7 +15,7 @@ export class FollowedCluster implements AsyncDisposable {
   /** Empty for all. */
   readonly #namespace: string;
   readonly #cleanup = new AsyncDisposableStack();
-  #cache: ClusterCache | undefined;
+  #cache: ClusterWatch | undefined;
   #unchecked = "";
 
   constructor(session: Session, clock: Clock, namespace = "") {
@@ -49,12 +49,12 @@ export class FollowedCluster implements AsyncDisposable {
     return this.#cleanup.disposeAsync();
   }
 
-  #open(): ClusterCache | undefined {
+  #open(): ClusterWatch | undefined {
     const session = this.#session;
     try {
       const { client, transport } = this.#cleanup.use(session.connect());
       const agent = session.kubernetes ? undefined : session.agent;
-      const cache = new ClusterCache({ client, transport, agent }, this.#clock, this.#namespace || undefined);
+      const cache = new ClusterWatch({ client, transport, agent }, this.#clock, this.#namespace || undefined);
       return this.#cleanup.adopt(cache, () => cache.stop());
     } catch (error) {
       if (error instanceof StadionError && error.code === "NotRunning") return undefined;
