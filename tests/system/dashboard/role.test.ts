@@ -6,6 +6,7 @@ import type { TransportRequest } from "#kube/transport/transport.ts";
 import { describeMatch } from "#rules/match/describe.ts";
 import { matchMetadata } from "#rules/match/names.ts";
 import { transition } from "#rules/match/transition.ts";
+import { reportRollout } from "#tests/cli-harness/rollouts.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { storedServer, viewerRole } from "#tests/process-harness/dashboard.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -23,6 +24,7 @@ function permissionFor({ method, path, query }: TransportRequest): string {
 test("the manual's read-only role has exactly the permissions that the pages use", async () => {
   const { client, send, call, expectFrame, requests } = await setUp();
   const fleet = await client.create(FLEETS, fleetOf("arena", 1));
+  await reportRollout(client, { phase: "Complete", revision: 1, stableRevision: 1 });
   const idle = await client.create(GAMESERVERS, storedServer({ name: "arena" }));
   const request = { metadata: matchMetadata<string>({}, {}, "m") };
   const server = await client.update(GAMESERVERS, transition(idle, { type: "Allocate", request, now: Date.now() }));
