@@ -99,7 +99,7 @@ export const Scroller = ({ label, kind = "", children }: Parent<{ label: string;
 export interface Column<Row> {
   readonly title: string;
   readonly class?: "number" | "fill" | "wrap" | "wide" | "prose";
-  /** Left out on a phone, as is any cell without a value. */
+  /** Left out where the table is narrow. On a phone, so is any cell without a value. */
   readonly minor?: boolean;
   /** Makes the heading a link that sorts by this column, largest first. */
   readonly sort?: { readonly href: string; readonly isActive: boolean };
@@ -120,8 +120,8 @@ export function Table<Row extends { readonly uid: string }>({ label, rows, colum
       <table>
         <thead>
           <tr>
-            {shown.map(({ title, sort, class: style }) => (
-              <th key={title} class={style} aria-sort={sort?.isActive ? "descending" : undefined}>
+            {shown.map(({ title, sort, minor, class: style }) => (
+              <th key={title} data-minor={minor || undefined} class={style} aria-sort={sort?.isActive ? "descending" : undefined}>
                 {sort ? <a href={sort.href}>{title}</a> : title}
               </th>
             ))}
@@ -133,7 +133,7 @@ export function Table<Row extends { readonly uid: string }>({ label, rows, colum
               {shown.map(({ title, minor, cell, class: style }) => {
                 const content = cell(row);
                 return (
-                  <td key={title} data-title={title} data-minor={minor || content === "–" || undefined} class={style}>
+                  <td key={title} data-title={title} data-minor={minor || undefined} data-blank={content === "–" || undefined} class={style}>
                     {content}
                   </td>
                 );

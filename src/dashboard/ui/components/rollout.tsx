@@ -47,7 +47,8 @@ export function FallBack({ view, label }: { view: FleetView; label: (revision: n
   const previous = revisions.items.find(({ number, previous }) =>
     rollout?.fallback === undefined ? previous : number === rollout.fallback,
   );
-  if (!previous || !rollout) return null;
+  // While a pause holds back a change, the revision before that change still runs.
+  if (!previous || previous.current || !rollout) return null;
   return <RollBack primary={isStopped(rollout)} view={view} revision={previous} label={label(previous.number)} />;
 }
 
