@@ -122,7 +122,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     expect(await page.getByLabel("Request YAML").inputValue()).toBe(text);
     expect(await page.evaluate("scrollY")).toBe(0);
     await button(page, "Discard YAML edits").click();
-    await page.getByLabel("Label selector").fill("mode in");
+    await page.getByLabel("Label selector").first().fill("mode in");
     await shows(region(page, "Dry run"), "Label selector of selectors[0]");
     await page.goBack();
     await eventually(async () => expect(await page.evaluate("scrollY")).toBe(300));

@@ -121,7 +121,12 @@ export function Table<Row extends { readonly uid: string }>({ label, rows, colum
         <thead>
           <tr>
             {shown.map(({ title, sort, minor, class: style }) => (
-              <th key={title} data-minor={minor || undefined} class={style} aria-sort={sort?.isActive ? "descending" : undefined}>
+              <th
+                key={title}
+                data-minor={minor || undefined}
+                class={style}
+                aria-sort={sort?.isActive ? "descending" : undefined}
+              >
                 {sort ? <a href={sort.href}>{title}</a> : title}
               </th>
             ))}
@@ -133,7 +138,13 @@ export function Table<Row extends { readonly uid: string }>({ label, rows, colum
               {shown.map(({ title, minor, cell, class: style }) => {
                 const content = cell(row);
                 return (
-                  <td key={title} data-title={title} data-minor={minor || undefined} data-blank={content === "–" || undefined} class={style}>
+                  <td
+                    key={title}
+                    data-title={title}
+                    data-minor={minor || undefined}
+                    data-blank={content === "–" || undefined}
+                    class={style}
+                  >
                     {content}
                   </td>
                 );
