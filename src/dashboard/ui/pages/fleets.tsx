@@ -24,7 +24,7 @@ const DETAILS: readonly Column<FleetRow>[] = [
       </>
     ),
   },
-  { title: "Autoscaler", cell: ({ autoscaler }) => autoscaler ?? "–" },
+  { title: "Autoscaler", minor: true, cell: ({ autoscaler }) => autoscaler ?? "–" },
   {
     title: "Failed matches",
     class: "number",
