@@ -207,7 +207,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
       );
     await cordon(true);
     await go("overview");
-    await shows(region(page, "Failed matches"), new RegExp(`${name}.*SIGKILL.*<b id=markup>`));
+    await shows(region(page, "Failed matches"), new RegExp(`SIGKILL.*${name}.*<b id=markup>`));
     await shows(region(page, "Failed matches"), "\\x1b[2J\\u202eשלום");
     await shows(region(page, "Leaving nodes"), "cordoned");
     expect(await page.locator("#markup").count()).toBe(0);
