@@ -49,7 +49,7 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   await page.getByLabel("PASSWORD").fill("secret-1");
   await page.getByLabel("Seconds to load").fill("30");
   await button(page, "Allocate").click();
-  await page.getByRole("status").getByRole("link").click();
+  await region(page, "Request").getByRole("link").click();
 
   await link(page, "YAML").click();
   await shows(region(page, "YAML"), "launch-parameters");
