@@ -65,7 +65,11 @@ describe("import directions", () => {
     ["allocation/call.ts", 'import "./admit/job.ts";', "files that all of allocation shares"],
     ["allocation/matches/this-cluster/a.ts", 'import "../clusters/places.ts";', "matches/this-cluster may not import"],
     ["allocation/matches/this-cluster/a.ts", 'import "../steps/await-load.ts";', "matches/this-cluster may not import"],
-    ["allocation/matches/clusters/a.ts", 'import "../this-cluster/joins.ts";', "may not be imported by matches/clusters"],
+    [
+      "allocation/matches/clusters/a.ts",
+      'import "../this-cluster/joins.ts";',
+      "may not be imported by matches/clusters",
+    ],
     ["allocation/matches/clusters/a.ts", 'import "../steps/await-load.ts";', "may not be imported by matches/clusters"],
     ["cli/a.ts", 'import "#rules/endings/classify.ts";', "Ask diagnosis/"],
     ["cli/why/a.ts", 'import "#rules/fleet/diagnose.ts";', "Ask diagnosis/"],
