@@ -9,6 +9,9 @@ import { SERVER_LIMITS } from "./servers.ts";
 const INTERNAL = new Set([
   "allocator internals",
   "sdk internals",
+  "records",
+  "events",
+  "trust",
   "local internals",
   "simulator",
   "dashboard",

@@ -58,11 +58,6 @@ export const LOCAL_LIMITS: LimitTables = {
     ],
     ["A running game's log", `Rotated at ${size(agent.DEFAULT_LOG_BYTES)}`],
     ["An ended server's log", `The last ${size(endedLogs.LIMITS.maxPodBytes)}, for ${time(endedLogs.LIMITS.maxAgeMs)}`],
-    ["Logs of failed matches", logBudget("failedMatch")],
-    ["Logs of other matches", logBudget("match")],
-    ["Logs by match ID", "The three limits above, counted separately"],
-    ["Logs of failures outside a match", logBudget("failed")],
-    ["Logs of other ended servers", logBudget("other")],
     [
       "Files of ended servers",
       `${count(serverFiles.FILE_LIMITS.maxServerFiles)} for each server, and ${size(serverFiles.FILE_LIMITS.maxFleetBytes)} for each fleet's failures. Its normal ends get as much again.`,
@@ -104,6 +99,11 @@ export const LOCAL_LIMITS: LimitTables = {
     ["Request body", size(dashboard.MAX_BODY_BYTES)],
   ],
   "local internals": [
+    ["Logs of failed matches", logBudget("failedMatch")],
+    ["Logs of other matches", logBudget("match")],
+    ["Logs by match ID", "The limits of an ended server's log and of matches' logs, counted separately"],
+    ["Logs of failures outside a match", logBudget("failed")],
+    ["Logs of other ended servers", logBudget("other")],
     [
       "JSON Patch",
       `${count(patch.JSON_PATCH_MAX_OPERATIONS)} operations, which copy at most ${size(patch.COPY_LIMIT)}`,
