@@ -10,11 +10,11 @@ import type { Client } from "#kube/client.ts";
 import type { ClusterAccess } from "#kube/config/cluster-access.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
-import { NODE_LEASE_NAMESPACE } from "#local-kube/gc/node-lifecycle.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { objectPath } from "#tests/kubernetes/agreement/api-server.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { ALLOCATIONS_PATH } from "#tests/kubernetes/rig/installation.ts";
+import { renewLease } from "#tests/kubernetes/rig/node-lease.ts";
 import { matchmakerAccount } from "#tests/kubernetes/rig/objects.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { BenchmarkSkipped } from "../figure.ts";
@@ -75,7 +75,7 @@ export async function openCluster(kubeconfig: string): Promise<KubernetesCluster
         },
         (error: Error) => void errors.push(error.message),
       ),
-    heartbeat: (node) => renewLease(client, node),
+    heartbeat: (node) => renewLease(client, node, clock.now(), SHARED_LABELS),
     [Symbol.asyncDispose]: () => cleanup.disposeAsync(),
   };
 }
@@ -100,15 +100,6 @@ async function createMatchmaker(client: Client): Promise<string> {
     spec: { expirationSeconds: 3600 },
   });
   return (response as { status: { token: string } }).status.token;
-}
-
-async function renewLease(client: Client, name: string): Promise<void> {
-  const renewTime = new Date(clock.now()).toISOString().replace("Z", "000Z");
-  const spec = { holderIdentity: name, leaseDurationSeconds: 40, renewTime };
-  if (await unlessNotFound(client.patch(LEASES, NODE_LEASE_NAMESPACE, name, { type: "merge", patch: { spec } })))
-    return;
-  const metadata = { name, namespace: NODE_LEASE_NAMESPACE, labels: SHARED_LABELS };
-  await client.create(LEASES, { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec });
 }
 
 /** Deletes the benchmark's objects until none is left. Pods get no grace period, because their kubelets have stopped. */

@@ -17,29 +17,34 @@
  *
  * Memory is the peak resident size of any replica. With `--baseline`, that checkout runs too. Its figures have the prefix `baseline-`, and
  * are the baseline of the figures that have no other.
+ *
+ * The phase `beside-agones` stands alone, and needs the real Agones (`agones-release.ts`). It installs this checkout's chart, Agones' and
+ * the last release's in turn, `--runs` times, in the kind of cluster that `pod-burst` uses. Each takes 2,000 servers through the scale-up,
+ * `churn`, `rollout` and `scale-down`. Agones is the baseline, and requests include those of the simulation and of Kubernetes.
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { realAgonesVersion } from "#tests/kubernetes/pod-cluster/agones-release.ts";
 import { type Component, Installation, type Replica } from "#tests/kubernetes/rig/installation.ts";
-import { FLEET_NAME, GAME, readyServer } from "#tests/kubernetes/rig/objects.ts";
+import { readyServer } from "#tests/kubernetes/rig/objects.ts";
 import { SimulatedNodes } from "#tests/kubernetes/rig/simulated-nodes.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
-import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
+import { type Benchmark, type BenchmarkOptions, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
 import { profileApiServer } from "./api-server-profile.ts";
-import { atRate, Callers } from "./callers.ts";
+import { Callers } from "./callers.ts";
+import { compareLaunches } from "./launch-comparison.ts";
+import { allocate, CHURN_MATCHES, LaunchSteps, timed } from "./launch-steps.ts";
 import { formatCounts, peakMemory, readUsage, settledUsage, total, usageSince } from "./usage.ts";
 
 const PHASES = ["churn", "burst", "sustained", "rollout", "failover", "scale-down"] as const;
-const MATCHES_PER_SECOND = 8;
-const CHURN_SECONDS = 20;
-const MATCH_MS = 2000;
 const BURST = 40;
 const CALLERS = 32;
 const LEASE_MS = 15_000;
 
+type Phase = (typeof PHASES)[number];
 type Tracking = "tracked" | "untracked";
 
 interface Run {
@@ -49,7 +54,20 @@ interface Run {
 }
 
 export const benchmark: Benchmark = async (report, options) => {
-  const phases = selectPhases(PHASES, options);
+  const selected = selectPhases([...PHASES, "beside-agones"], options);
+  const phases = selected.filter((each) => each !== "beside-agones");
+  const compares = selected.includes("beside-agones") && (options.phases || realAgonesVersion());
+  return [
+    ...(phases.length > 0 ? await atEachSize(phases, report, options) : []),
+    ...(compares ? await compareLaunches(report, options) : []),
+  ];
+};
+
+async function atEachSize(
+  phases: readonly Phase[],
+  report: Run["report"],
+  options: BenchmarkOptions,
+): Promise<Figure[]> {
   const sizes = options.servers ?? [1000, 10_000];
   const figures: Figure[] = [];
   for (const size of sizes) {
@@ -65,9 +83,9 @@ export const benchmark: Benchmark = async (report, options) => {
   const cpuAt = (size: number) => figures.find(({ name }) => name === `scale-up-cpu-per-server-at-${size}`)?.value ?? 0;
   const [value, against] = [cpuAt(Math.max(...sizes)), cpuAt(Math.min(...sizes))];
   return sizes.length > 1 ? [...figures, { name: "cpu-growth", value, unit: "ms", against, target: 1.3 }] : figures;
-};
+}
 
-const measure = (checkout: string, phases: readonly (typeof PHASES)[number][], run: Run) =>
+const measure = (checkout: string, phases: readonly Phase[], run: Run) =>
   inFolder(async (folder) => {
     await using installation = await Installation.open(checkout, folder);
     await using nodes = await SimulatedNodes.start(installation.client, run.size);
@@ -86,6 +104,7 @@ const measure = (checkout: string, phases: readonly (typeof PHASES)[number][], r
 class Launch {
   readonly #installation: Installation;
   readonly #nodes: SimulatedNodes;
+  readonly #steps: LaunchSteps;
   readonly #size: number;
   readonly #report: Run["report"];
   readonly #profile: string | undefined;
@@ -99,6 +118,7 @@ class Launch {
   constructor(installation: Installation, nodes: SimulatedNodes, { size, report, profile }: Run) {
     this.#installation = installation;
     this.#nodes = nodes;
+    this.#steps = new LaunchSteps(installation.client, nodes, size);
     this.#size = size;
     this.#report = report;
     this.#profile = profile;
@@ -118,15 +138,7 @@ class Launch {
 
   async scaleUp(): Promise<void> {
     const size = this.#size;
-    const { requests, cpuMs, ms } = await this.#phase("scale-up", size, async () => {
-      await this.#installation.client.create(FLEETS, {
-        apiVersion: "agones.dev/v1",
-        kind: "Fleet",
-        metadata: { name: FLEET_NAME, namespace: "default" },
-        spec: { replicas: size, template: { spec: GAME } },
-      });
-      await this.#nodes.untilReady(size);
-    });
+    const { requests, cpuMs, ms } = await this.#phase("scale-up", size, () => this.#steps.scaleUp());
     const cpu = (cpuMs.get("controller") ?? 0) + (cpuMs.get("extensions") ?? 0);
     this.#add("scale-up-time", ms, "ms", 0, 0.7);
     this.#add("scale-up-requests", total(requests), "requests", size, 5);
@@ -135,27 +147,14 @@ class Launch {
 
   async churn(): Promise<void> {
     using callers = await Callers.aggregated(await this.#installation.matchmakerKubeconfig());
-    const matches = MATCHES_PER_SECOND * CHURN_SECONDS;
+    const matches = CHURN_MATCHES;
     const [allocations, puts]: [number[], number[]] = [[], []];
-    const timed = async <T>(times: number[], operation: () => Promise<T>): Promise<T> => {
-      const started = performance.now();
-      const result = await operation();
-      times.push(performance.now() - started);
-      return result;
+    const probe = async (): Promise<void> => {
+      while (allocations.length < matches) await Promise.all([timed(puts, () => this.#put()), sleep(333)]);
     };
-    const { requests, cpuMs } = await this.#phase("churn", matches, async () => {
-      const play = async (): Promise<string> => {
-        const name = await timed(allocations, () => allocate(callers));
-        await sleep(MATCH_MS);
-        await this.#nodes.setState(name, "Shutdown");
-        return name;
-      };
-      const probe = async (): Promise<void> => {
-        while (allocations.length < matches) await Promise.all([timed(puts, () => this.#put()), sleep(333)]);
-      };
-      const [ended] = await Promise.all([atRate(MATCHES_PER_SECOND, CHURN_SECONDS, play), probe()]);
-      await this.#nodes.untilReady(this.#size, ended);
-    });
+    const { requests, cpuMs } = await this.#phase("churn", matches, () =>
+      Promise.all([this.#steps.churn(callers, allocations), probe()]),
+    );
     this.#add("match-requests", total(requests), "requests", matches, 10);
     this.#add("match-api-server-cpu", (cpuMs.get("kube-apiserver") ?? 0) / matches, "ms", 0, 0.6);
     this.#add("churn-allocation-p50", median(allocations), "ms", median(puts), 2);
@@ -187,12 +186,7 @@ class Launch {
   }
 
   async rollout(): Promise<void> {
-    const old = this.#nodes.servers.lister.list().map(({ metadata }) => metadata.name ?? "");
-    const { requests } = await this.#phase("rollout", this.#size, async () => {
-      const patch = { spec: { template: { metadata: { labels: { version: "2" } } } } };
-      await this.#installation.client.patch(FLEETS, "default", FLEET_NAME, { type: "merge", patch });
-      await this.#nodes.untilReady(this.#size, old);
-    });
+    const { requests } = await this.#phase("rollout", this.#size, () => this.#steps.rollOut());
     this.#add("rollout-requests", total(requests), "requests", this.#size);
   }
 
@@ -210,11 +204,7 @@ class Launch {
   }
 
   async scaleDown(): Promise<void> {
-    const { requests, ms } = await this.#phase("scale-down", this.#size, async () => {
-      const patch = { spec: { replicas: 0 } };
-      await this.#installation.client.patch(FLEETS, "default", FLEET_NAME, { type: "merge", patch });
-      await this.#nodes.untilReady(0);
-    });
+    const { requests, ms } = await this.#phase("scale-down", this.#size, () => this.#steps.scaleDown());
     this.#add("scale-down-time", ms, "ms", 0, 0.6);
     this.#add("scale-down-requests", total(requests), "requests", this.#size, 4.2);
   }
@@ -280,10 +270,4 @@ class Launch {
       await this.#installation.client.update(GAMESERVERS, { ...server, metadata: { ...metadata, ...changes } }),
     );
   }
-}
-
-async function allocate(callers: Callers): Promise<string> {
-  const outcome = await callers.allocate();
-  if (outcome.type !== "served") throw new Error(`an allocation failed: ${JSON.stringify(outcome)}`);
-  return outcome.name;
 }

@@ -15,12 +15,12 @@ import { apiAllocator, send, untilReady } from "#tests/kubernetes/pod-cluster/ga
 import { loadNativeGame, nativeFleet } from "#tests/kubernetes/pod-cluster/native-game.ts";
 import type { Figure } from "../figure.ts";
 import { anonymousMb } from "../sdk-server/process-usage.ts";
+import { apiRequests, cpuMsByProgram } from "./cluster-usage.ts";
 import { installSystem } from "./systems.ts";
-import { type Counts, formatCounts, total } from "./usage.ts";
+import { type Counts, countsSince, formatCounts, total } from "./usage.ts";
 
 const SERVERS = 10;
 const MAX_MATCHES = 100;
-const MS_PER_TICK = 10;
 /** A sidecar writes at most twice a second, so fewer servers would measure that limit and not the machine. */
 const TURNOVER_SERVERS = 20;
 /** Lets the controllers and the kubelet finish. */
@@ -36,36 +36,8 @@ const cluster = await PodCluster.connect();
 const allocate = apiAllocator(cluster);
 const servers = createInformer(cluster.client, GAMESERVERS, { namespace: "default", clock, log });
 
-/** Since the API server started, by verb and resource. */
-async function requests(): Promise<Counts> {
-  const counts = new Map<string, number>();
-  const metrics = await cluster.kubectl("get", "--raw=/metrics");
-  const series = /^apiserver_request_total\{.*,resource="(\w+)".*,subresource="(\w*)",verb="(\w+)".*\} (\S+)$/gm;
-  for (const [, resource, subresource, verb, count] of metrics.matchAll(series)) {
-    const kind = `${verb} ${resource}${subresource ? `/${subresource}` : ""}`;
-    if (verb !== "WATCH" && resource !== "leases") counts.set(kind, (counts.get(kind) ?? 0) + Number(count));
-  }
-  return counts;
-}
-
-const since = (before: Counts, after: Counts): Counts =>
-  new Map(
-    [...after]
-      .map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const)
-      .filter(([, count]) => count > 0),
-  );
-
-/** Of the cluster's processes, including those that have exited. Other programs on the machine do not count. */
-function clusterCpuMs(): number {
-  const stats = cluster.sandbox.exec("sh", "-c", "cat /proc/[0-9]*/stat 2>/dev/null; true").trim().split("\n");
-  const ticks = stats.flatMap((line) =>
-    line
-      .slice(line.lastIndexOf(")") + 2)
-      .split(" ")
-      .slice(11, 15),
-  );
-  return MS_PER_TICK * ticks.reduce((sum, each) => sum + Number(each), 0);
-}
+const requests = (): Promise<Counts> => apiRequests(cluster);
+const clusterCpuMs = (): number => total(cpuMsByProgram(cluster));
 
 /** Allocates each time that a server becomes Ready, and ends its match at once. Resolves when the last match has ended. */
 function play(fleetName: string, matches: number, ending: Ending = "SHUTDOWN"): Promise<void> {
@@ -101,7 +73,7 @@ function measure(name: string, matches: number, ending: Ending, maxMatches?: num
     const isReady = ({ status, metadata }: GameServer) => status?.state === "Ready" && !metadata.deletionTimestamp;
     await retry(() => assert.deepEqual(servers.lister.list().map(isReady), Array(TURNOVER_SERVERS).fill(true)));
     const [ms, cpuMs] = [(performance.now() - started) / matches, (clusterCpuMs() - cpuBefore) / matches];
-    const made = since(before, await requests());
+    const made = countsSince(before, await requests());
     console.error(`${name}: ${(1000 / ms).toFixed(2)} matches a second, each with ${formatCounts(made, matches)}`);
     return { ms, cpuMs, requests: total(made) / matches };
   });
@@ -164,7 +136,7 @@ function growth(): Promise<Figure[]> {
       samples.push({ runner, sidecar });
     }
     await sleep(SETTLE_MS);
-    const made = since(before, await requests());
+    const made = countsSince(before, await requests());
     console.error(`lasting: each match with ${formatCounts(made, steps * step)}`);
     const writes =
       total(new Map([...made].filter(([kind]) => /^(PUT|PATCH) gameservers$/.test(kind)))) / (steps * step);
@@ -201,7 +173,7 @@ function autoscaler(): Promise<Figure[]> {
       played.push(retry(() => allocate(name)).then((match) => sleep(lengthMs).then(() => send(match, "SHUTDOWN"))));
       await sleep(gapMs);
     }
-    const made = since(before, await requests());
+    const made = countsSince(before, await requests());
     await Promise.all(played);
     await cluster.kubectl("delete", "fleetautoscaler", name);
     console.error(`${name}: each match with ${formatCounts(made, matches)}`);

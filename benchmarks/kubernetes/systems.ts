@@ -3,26 +3,36 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { installAgones, sharedValues } from "#tests/kubernetes/pod-cluster/agones-release.ts";
-import type { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
+import { type PodCluster, RELEASE, TEST_VALUES } from "#tests/kubernetes/pod-cluster/cluster.ts";
+import { LAST_RELEASE } from "#tests/kubernetes/pod-cluster/last-release.ts";
 import type { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
 import { median } from "../figure.ts";
 
 type Report = (progress: string) => void;
 
 /** By default, Agones waits up to 500 ms for more requests before it allocates. */
-const SHORT_BATCHES = "agones.extensions.allocationBatchWaitTime=5ms";
+const SHORT_BATCHES = ["extensions", "allocator"].map((each) => `agones.${each}.allocationBatchWaitTime=5ms`);
 
-/** Replaces the cluster's installation with Agones if `system` is "agones" or "agones-tuned", and otherwise with Stadion. */
+/** Replaces the cluster's installation. `system` is "agones", "agones-tuned", "released" for Stadion's last release, or "stadion". */
 export async function installSystem(
   cluster: PodCluster,
   system: string,
   ...settings: readonly string[]
 ): Promise<void> {
   const all = ["agones.ping.install=false", "agones.allocator.install=false", ...settings];
-  if (system === "agones-tuned") all.push(SHORT_BATCHES);
+  if (system === "agones-tuned") all.push(...SHORT_BATCHES);
   await cluster.reset();
   if (system.startsWith("agones")) await installAgones(cluster, [...sharedValues(1), `--set=${all.join()}`]);
+  else if (system === "released") await installLastRelease(cluster, all);
   else await cluster.install(...all);
+}
+
+async function installLastRelease(cluster: PodCluster, settings: readonly string[]): Promise<void> {
+  const { images, chart, tag } = LAST_RELEASE;
+  cluster.sandbox.ctr("images", "import", images);
+  const values = [`--values=${TEST_VALUES}`, `--set=agones.image.tag=${tag},${settings.join()}`];
+  await cluster.helm("install", RELEASE, chart, "--create-namespace", ...values);
+  await cluster.untilServing();
 }
 
 /** Runs a script in the cluster's network, and returns the JSON that it prints. */

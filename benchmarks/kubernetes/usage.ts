@@ -48,15 +48,19 @@ function requestKind(verb: string, endpoint: string): string {
   return `${verb === "GET" && !name ? "LIST" : verb} ${resource}${subresource ? `/${subresource}` : ""}`;
 }
 
-export function usageSince(before: Usage, after: Usage): Usage {
-  const minus = (key: keyof Usage): Counts =>
-    new Map(
-      [...after[key]]
-        .map(([name, count]) => [name, count - (before[key].get(name) ?? 0)] as const)
-        .filter(([, count]) => count > 0),
-    );
-  return { requests: minus("requests"), conflicts: minus("conflicts"), cpuMs: minus("cpuMs") };
-}
+/** Leaves out what has not grown. */
+export const countsSince = (before: Counts, after: Counts): Counts =>
+  new Map(
+    [...after]
+      .map(([name, count]) => [name, count - (before.get(name) ?? 0)] as const)
+      .filter(([, count]) => count > 0),
+  );
+
+export const usageSince = (before: Usage, after: Usage): Usage => ({
+  requests: countsSince(before.requests, after.requests),
+  conflicts: countsSince(before.conflicts, after.conflicts),
+  cpuMs: countsSince(before.cpuMs, after.cpuMs),
+});
 
 /** Waits until the programs have made no request for two seconds, and returns the totals. */
 export async function settledUsage(installation: Installation): Promise<Usage> {

@@ -3,6 +3,7 @@
  * game calls Ready once its GameServer is Scheduled.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
@@ -18,9 +19,13 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
+import { retry } from "../pod-cluster/commands.ts";
+import { renewLease } from "./node-lease.ts";
 import { cloudNode, FLEET_SELECTOR, nodeName, runningStatus, SERVERS_PER_NODE } from "./objects.ts";
 
 const WORKERS = 16;
+/** As a kubelet does. */
+const HEARTBEAT_MS = 10_000;
 /** How long the fleet may go without any change while a phase waits for it. */
 const STALL_TIMEOUT_MS = 90_000;
 
@@ -54,7 +59,12 @@ export class SimulatedNodes implements AsyncDisposable {
     this.#sdkClient = sdkClient;
     this.#nodes = Array.from({ length: nodes }, () => new Set());
     const labelSelector = Object.entries(FLEET_SELECTOR)[0]?.join("=");
-    this.#pods = createInformer(client, PODS, { clock, log, transform: shareEqualParts<Pod>(() => "") });
+    this.#pods = createInformer(client, PODS, {
+      clock,
+      log,
+      labelSelector: `${ROLE_LABEL}=${ROLE_GAMESERVER}`,
+      transform: shareEqualParts<Pod>(() => ""),
+    });
     this.servers = createInformer(client, GAMESERVERS, { clock, log, labelSelector, transform: shareEqualParts() });
     const options = { workers: WORKERS, limiter: fastThenSlow(50, 1000), clock, log };
     const kubelet = createController({ ...options, name: "kubelet", reconcile: (key) => this.#syncPod(key) });
@@ -71,6 +81,19 @@ export class SimulatedNodes implements AsyncDisposable {
       [kubelet, games],
     ];
     this.#running = runGroups(groups, this.#stop.signal, log);
+  }
+
+  /** For a cluster with a node controller. Renews the nodes' Leases until the result is disposed of. */
+  async joinCluster(): Promise<Disposable> {
+    const renew = () =>
+      Promise.all(this.#nodes.map((_, index) => renewLease(this.#client, nodeName(index), clock.now())));
+    await renew();
+    // The node controller takes this taint off a node that is Ready.
+    await retry(async () => {
+      const tainted = (await this.#client.list(NODES)).items.find(({ spec }) => spec?.taints?.length);
+      if (tainted) throw new Error(`${tainted.metadata.name} is still tainted`);
+    });
+    return setInterval(renew, HEARTBEAT_MS);
   }
 
   async #syncPod(key: string): Promise<void> {
