@@ -338,6 +338,15 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ silentAt: 29 }, { rejoined: "us-a" }],
   },
+  "a rejoin confirms the server that a failover left, if the match's region is silent": {
+    history: ({ silentUntil = 40, rejoined = "eu-b", takenAt = 0.5 }) => [
+      [taken("eu-b", takenAt), playing("us-a"), called("allocate", 0, 1.5, { server: "us-a" })],
+      silent("us", 19, silentUntil),
+      called("rejoin", 30, 31, { server: rejoined }),
+      leaked("eu-b"),
+    ],
+    misses: [{ silentUntil: 20 }, { rejoined: "us-a" }, { takenAt: 15 }],
+  },
   "a call that gives up on a slow cluster is routed there again, and leaks a server": {
     history: ({ isRerouted = true, region = "eu" }) => [
       fault("slow-api", region, PROGRAMS, 19, 30),

@@ -305,6 +305,21 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     },
   },
   {
+    name: "a rejoin confirms the server that a failover left, if the match's region is silent",
+    rules: ["no server leaks"],
+    features: ["keys", "claims", "failover", "rejoins"],
+    isById: true,
+    shows: (evidence) => {
+      const { entry, ofMatch, facts } = evidence;
+      const home = facts.regionOf(select(ofMatch, "joined").at(-1)?.server);
+      const rejoins = select(ofMatch, "called", { call: "rejoin", server: entry.server });
+      return (
+        rejoins.some((each) => isHindered(each, home, facts)) &&
+        callsThatTook(evidence, home).some(({ call, server }) => call === "allocate" && server !== entry.server)
+      );
+    },
+  },
+  {
     name: "a call that gives up on a slow cluster is routed there again, and leaks a server",
     rules: ["a request takes at most one server in a cluster"],
     features: ["regions"],
