@@ -14,7 +14,7 @@ export const STATEFUL: Readonly<Record<string, Subjects>> = {
   "allocation-writes": inside(
     "allocation",
     [
-      "write/{abandoned-servers,batch,committer,dispatcher,ticket-queue,waiting-tickets}",
+      "write/{abandoned-servers,batch,committer,dispatcher,plugin-runner,server-finder,ticket-queue,waiting-tickets}",
       "select/{allocation-cache,selector-watches,world-hosts}",
     ],
     [
