@@ -1,10 +1,9 @@
-/** Tracks a pod's containers: their state, running instances and probes. Decisions are made in `decide-pod.ts`. */
+/** Tracks a pod's containers: their state and running instances. Decisions are made in `decide-pod.ts`. */
 
-import { isHealthPaused } from "#api/core/health-pause.ts";
-import { type Container, type ContainerPort, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
+import { type Container, DEFAULT_GRACE_SECONDS, type Pod } from "#api/core/pod.ts";
 import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
 import type { RunUsage } from "#api/core/usage.ts";
-import { type Clock, MAX_TIMER_MS } from "#runtime/clock.ts";
+import { MAX_TIMER_MS } from "#runtime/clock.ts";
 import type {
   ContainerEnd,
   ContainerRuntime,
@@ -14,28 +13,18 @@ import type {
   StartResult,
 } from "../container-runtime.ts";
 import { initialViews, type RecoveredPod } from "../state/recover-pod.ts";
+import { type ChecksOptions, ContainerChecks, portsOf, type Running } from "./container-checks.ts";
 import { containersOf, isLive } from "./decide-pod.ts";
-import { type ContainerState, type ContainerView, createBackoff, NOT_STARTED, nextBackoff } from "./decide-restart.ts";
-import type { PodEvents } from "./pod-events.ts";
-import type { PodAddresses } from "./pod-status.ts";
-import { type ProbeTarget, runHook } from "./probe-attempt.ts";
-import { inLaterRun, type ProbeResult, startProbes } from "./probes.ts";
+import { type ContainerView, createBackoff, NOT_STARTED, nextBackoff } from "./decide-restart.ts";
 import { awaitLaunch, contactOf, type Supervision, supervise } from "./supervise.ts";
 
-export interface PodContainersOptions {
+export interface PodContainersOptions extends ChecksOptions {
   /** Runs every container that has no handler of its own. */
   readonly runtime: ContainerRuntime;
   /** By container name. */
   readonly handlers: ReadonlyMap<string, ContainerRuntime>;
-  readonly addresses: PodAddresses;
-  /** If absent, probes are disabled and every running container is healthy. */
-  readonly attempt?: (probe: Probe, target: ProbeTarget) => Promise<ProbeResult>;
-  readonly events: PodEvents;
   /** What the run with this container ID has used. */
   readonly usageOf?: (containerID: string) => RunUsage | undefined;
-  readonly clock: Clock;
-  /** The newest version of the pod. */
-  readonly pod: () => Pod;
   /** Called when a container's state changes. */
   readonly changed: () => void;
   /** Resolves once the current state is persisted for the next agent. */
@@ -50,13 +39,8 @@ export interface ReachableContainer {
   readonly ended: AbortSignal;
 }
 
-/** The probe result while a pod is paused. */
-const PAUSED: ProbeResult = { ok: true, message: "" };
-
 /** A missing ConfigMap or Secret is checked for at a fixed interval, without back-off. */
 const CONFIG_RETRY_MS = 2_000;
-
-type Running = Extract<ContainerState, { kind: "running" }>;
 
 const isShownRunning = ({ status }: Pod, name: string): boolean =>
   status?.containerStatuses?.some((each) => each.name === name && each.state?.running) ?? false;
@@ -70,11 +54,7 @@ export class PodContainers {
   readonly #views: Map<string, ContainerView>;
   readonly #live = new Map<string, LiveContainer>();
   readonly #reachable = new Map<string, { readonly live: LiveContainer; readonly end: AbortController }>();
-  readonly #endProbes = new Map<string, () => void>();
-  /** The lifecycle hook that is running, by container. */
-  readonly #hooks = new Map<string, AbortController>();
-  /** Containers whose skipped command was reported, so that a probe does not repeat the warning. */
-  readonly #warned = new Set<string>();
+  readonly #checks: ContainerChecks;
   /** The runs that were killed for their memory before anything had stored that cause. */
   readonly #oomKilled = new Set<string | undefined>();
   readonly handlerNames: ReadonlySet<string>;
@@ -87,6 +67,13 @@ export class PodContainers {
     this.#views = initialViews(pod);
     this.#specs = new Map(containersOf(pod).map((container) => [container.name, container]));
     this.handlerNames = new Set([...this.#specs.keys()].filter((name) => options.handlers.has(name)));
+    this.#checks = new ContainerChecks(options, {
+      specs: this.#specs,
+      views: this.#views,
+      live: this.#live,
+      detached: this.#detaching.signal,
+      probed: (name, change) => this.#probed(name, change),
+    });
   }
 
   get views(): ReadonlyMap<string, ContainerView> {
@@ -95,10 +82,6 @@ export class PodContainers {
 
   get #detached(): boolean {
     return this.#detaching.signal.aborted;
-  }
-
-  get #podPorts(): ContainerPort[] {
-    return [...this.#specs.values()].flatMap(({ ports = [] }) => ports);
   }
 
   /** True if a process container is starting or running. */
@@ -245,36 +228,13 @@ export class PodContainers {
   /** Probes wait for the hook. If it fails, the container is stopped. */
   async #postStart(container: Container, live: Pick<LiveContainer, "exec">): Promise<void> {
     const { name, startupProbe } = container;
-    const result = await this.#runHook(container, live, "postStart");
+    const result = await this.#checks.runHook(container, live, "postStart");
     if (!result) return;
     this.#probed(
       name,
       result.ok ? { started: !this.#options.attempt || startupProbe === undefined } : { failed: true },
     );
-    if (result.ok) this.#startProbes(name);
-  }
-
-  /** Resolves to `undefined` if the hook was cancelled, for example because the container exited. */
-  async #runHook(
-    container: Container,
-    live: Pick<LiveContainer, "exec">,
-    kind: "postStart" | "preStop",
-  ): Promise<ProbeResult | undefined> {
-    const { name, lifecycle } = container;
-    const { events, pod } = this.#options;
-    const cancel = new AbortController();
-    this.#cancelHook(name);
-    this.#hooks.set(name, cancel);
-    const result = await runHook(lifecycle?.[kind] ?? {}, this.#target(container, live), cancel.signal);
-    if (cancel.signal.aborted || this.#detached) return undefined;
-    this.#hooks.delete(name);
-    if (!result.ok) events.hookFailed[kind](pod(), `The ${kind} hook of container ${name} failed: ${result.message}`);
-    return result;
-  }
-
-  #cancelHook(name: string): void {
-    this.#hooks.get(name)?.abort();
-    this.#hooks.delete(name);
+    if (result.ok) this.#checks.startProbes(name);
   }
 
   /** Watches for the container's exit and starts its probes. */
@@ -294,8 +254,8 @@ export class PodContainers {
     // Handlers serve other containers' probes, so adopted processes are not probed until the handlers are running
     // again.
     if ([...this.handlerNames].every((each) => this.#live.has(each)))
-      for (const each of this.#live.keys()) this.#startProbes(each);
-    else if (this.handlerNames.has(name)) this.#startProbes(name);
+      for (const each of this.#live.keys()) this.#checks.startProbes(each);
+    else if (this.handlerNames.has(name)) this.#checks.startProbes(name);
   }
 
   #supervised(name: string, live: LiveContainer | IdleContainer): LiveContainer {
@@ -303,7 +263,7 @@ export class PodContainers {
     const supervision: Supervision = {
       run: (this.#views.get(name)?.restartCount ?? 0) + 1,
       graceMs: Math.min(Number(pod().spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000, MAX_TIMER_MS),
-      ports: this.#podPorts,
+      ports: portsOf(this.#specs),
       gamePort: gamePortOf(this.#specs.get(name)),
       warn: (message) => events.notListening(pod(), message),
       handler: () => this.#live.values().find(({ reportRun }) => reportRun)?.reportRun,
@@ -319,54 +279,6 @@ export class PodContainers {
     return live;
   }
 
-  #startProbes(name: string): void {
-    const { attempt, clock, events, pod } = this.#options;
-    const spec = this.#specs.get(name);
-    const state = this.#views.get(name)?.state;
-    if (!attempt || !spec || state?.kind !== "running" || this.#endProbes.has(name) || this.#hooks.has(name)) return;
-    const container = isSupervised(pod(), name) && this.#views.get(name)?.restartCount ? inLaterRun(spec) : spec;
-    const stop = startProbes({
-      // It may have passed under an earlier agent.
-      container: state.started ? { ...container, startupProbe: undefined } : container,
-      startedAt: state.startedAt,
-      clock,
-      attempt: async (probe) =>
-        isHealthPaused(pod(), clock.now()) ? PAUSED : attempt(probe, this.#target(spec, this.#live.get(name))),
-      listener: {
-        started: () => this.#probed(name, { started: true }),
-        ready: (ready) => this.#probed(name, { ready }),
-        failed: () => this.#probed(name, { failed: true }),
-        unhealthy: (kind, message) => events.unhealthy(pod(), `${kind} probe of container ${name} failed: ${message}`),
-      },
-    });
-    this.#endProbes.set(name, stop);
-  }
-
-  #target(container: Container, own: Pick<LiveContainer, "exec"> | undefined): ProbeTarget {
-    const { addresses, clock, events, pod } = this.#options;
-    const handlers: ProbeTarget["handlers"] = [...this.#specs.values()].flatMap((candidate) => {
-      const live = this.#live.get(candidate.name);
-      return live?.probe ? [{ container: candidate, live }] : [];
-    });
-    const skipped = (why: string): void => {
-      if (this.#warned.has(container.name)) return;
-      this.#warned.add(container.name);
-      events.missingPath(
-        pod(),
-        `Container ${container.name}: skipping a probe or hook that cannot run on this machine (${why}). Install its command, or remove it.`,
-      );
-    };
-    return {
-      container,
-      podPorts: this.#podPorts,
-      exec: own?.exec,
-      skipped,
-      handlers,
-      address: addresses.podIPs[0] ?? addresses.hostIP,
-      clock,
-    };
-  }
-
   #probed(name: string, change: Partial<Running>): void {
     const state = this.#views.get(name)?.state;
     if (state?.kind !== "running") return;
@@ -377,9 +289,7 @@ export class PodContainers {
   #ended(name: string, { startsAgain, ...end }: ContainerEnd, containerID: string | undefined): void {
     const state = this.#views.get(name)?.state;
     const running = state?.kind === "running" ? state : undefined;
-    this.#endProbes.get(name)?.();
-    this.#endProbes.delete(name);
-    this.#cancelHook(name);
+    this.#checks.end(name);
     this.#live.delete(name);
     const usage = containerID && this.#options.usageOf?.(containerID);
     const reason = this.#oomKilled.delete(containerID) && end.exitCode !== 0 ? "OOMKilled" : end.reason;
@@ -402,7 +312,7 @@ export class PodContainers {
     if (state?.kind !== "running" || state.stopping) return;
     this.#set(name, { state: { ...state, stopping: { since: clock.now(), graceMs, killed: false } } });
     const spec = this.#specs.get(name);
-    const check = this.#endProbes.has(name) ? "probe" : "postStart hook";
+    const check = this.#checks.isProbing(name) ? "probe" : "postStart hook";
     const why = state.failed ? `Container ${name} failed its ${check}: stopping it` : `Stopping container ${name}`;
     if (!this.handlerNames.has(name)) events.killing(pod(), why);
     const live = this.#live.get(name);
@@ -412,7 +322,8 @@ export class PodContainers {
         `Container ${name}: its script does not pass SIGTERM on, so Kubernetes would kill the game unsaved. Start the game with exec, or set spec.launch.stopTarget to Game.`,
       );
     const stop = (): void => live?.stop({ port: gamePortOf(spec), graceMs, onBypass });
-    if (live && spec?.lifecycle?.preStop) void this.#runHook(spec, live, "preStop").then((result) => result && stop());
+    if (live && spec?.lifecycle?.preStop)
+      void this.#checks.runHook(spec, live, "preStop").then((result) => result && stop());
     else stop();
   }
 
@@ -437,12 +348,7 @@ export class PodContainers {
   async detach(): Promise<void> {
     this.#detaching.abort();
     this.cancelStarts();
-    for (const end of this.#endProbes.values()) end();
-    // The next agent repeats a preStop hook but not a postStart hook, so a postStart command is left to finish.
-    for (const [name, { state }] of this.#views) {
-      const isStopping = state.kind === "running" && state.stopping;
-      if (isStopping || !this.#specs.get(name)?.lifecycle?.postStart?.exec) this.#cancelHook(name);
-    }
+    this.#checks.detach();
     const handlers = [...this.handlerNames].flatMap((name) => this.#live.get(name) ?? []);
     for (const handler of handlers) handler.stop();
     await Promise.all(handlers.map(({ ended }) => ended));
