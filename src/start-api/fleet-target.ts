@@ -5,7 +5,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import type { Client } from "#kube/client.ts";
-import type { FleetTarget } from "#operations/fleet-progress.ts";
+import type { FleetTarget } from "#operations/fleet-wait/options.ts";
 import { hasTemplateOf } from "#rules/fleet/rollout.ts";
 
 export async function readFleetTarget(client: Client, namespace: string, name: string): Promise<FleetTarget> {

@@ -15,7 +15,7 @@ import { ApplyBatch } from "#operations/apply-batch.ts";
 import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#operations/clusters.ts";
 import { DeletionWait } from "#operations/deletion-wait.ts";
 import { StadionError } from "#operations/errors.ts";
-import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
+import { waitForFleet as waitForServers } from "#operations/fleet-wait/wait-for-fleet.ts";
 import { checkManifests, parseManifests } from "#operations/manifests.ts";
 import { callMatches as sendMatchCall } from "#operations/match-calls.ts";
 import { withMatchId } from "#operations/match-id.ts";

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { expandVariables } from "#api/core/variables.ts";
-import { waitForFleet } from "#operations/fleet-progress.ts";
+import { waitForFleet } from "#operations/fleet-wait/wait-for-fleet.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
 
@@ -19,7 +19,9 @@ async function waitThrough(
     const delay = delays[Math.floor((clock.monotonic() - started) / 2000)];
     if (type === GAMESERVERS)
       return { items: delay === undefined ? [{ metadata: {}, status: { state: "Ready" } }] : [] };
-    const pace = counts ? { retrySeconds: 4, failedAttempts: delay } : { retrySeconds: delay };
+    const pace = counts
+      ? { retrySeconds: 4, failedAttempts: delay }
+      : { retrySeconds: delay, failedAttempts: Math.log2(delay ?? 1) + 1 };
     const startProblems = [{ reason: "StartsFail", detail: "no map", ...pace }];
     const set = { metadata: {}, spec: { template: isCurrent ? template : {} }, status: { startProblems } };
     return { items: type === GAMESERVERSETS && delay ? [set] : [] };

@@ -4,7 +4,7 @@ import type { Client } from "#kube/client.ts";
 import { type Transport, TransportError } from "#kube/transport/transport.ts";
 import { createMissing } from "#operations/apply.ts";
 import { StadionError } from "#operations/errors.ts";
-import { waitForFleet } from "#operations/fleet-progress.ts";
+import { waitForFleet } from "#operations/fleet-wait/wait-for-fleet.ts";
 import { readManifests } from "#operations/manifests.ts";
 import { Outage } from "#operations/outage.ts";
 import type { Clock } from "#runtime/clock.ts";

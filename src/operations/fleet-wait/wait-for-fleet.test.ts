@@ -7,7 +7,7 @@ import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
-import { waitForFleet } from "./fleet-progress.ts";
+import { waitForFleet } from "./wait-for-fleet.ts";
 
 /** The cluster's state, which tests change as they run. */
 let shown: {
