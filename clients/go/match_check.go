@@ -148,7 +148,7 @@ func (m *matchCheck) get(ctx context.Context, matchUID string) {
 	fields := map[string]any{"gameServerName": m.results[matchUID][0].Name, "matchUid": matchUID}
 	switch a, err := m.call(ctx, "get", fields, m.homes()); {
 	case err.is(ErrMatchNotFound):
-		m.onEnd(matchUID, &responseBody{Outcome: OutcomeUnknown, EndReason: "Unknown"})
+		m.onEnd(matchUID, &responseBody{Outcome: OutcomeUnknown, EndReason: "Unknown", StopResult: StopUnknown})
 	case err.is(ErrInvalidRequest):
 		m.reportMatch(err, matchUID)
 	case err != nil:

@@ -190,7 +190,7 @@ func (b *responseBody) toMatch(namespace, endpoint string) *Match {
 		StartedAt: parseTime(b.StartedAt), EndedAt: parseTime(b.EndedAt), EndReason: b.EndReason, EndedBy: b.EndedBy,
 	}
 	m.Outcome, m.EndCause, m.MatchIDLabels = b.Outcome, cmp.Or(b.EndCause, b.EndReason), b.MatchIDLabels
-	m.StopResult, m.StopFailure, m.StopExitCode, m.EndedAtExact = b.stopResult(), b.StopFailure, b.StopExitCode, b.EndedAtExact
+	m.StopResult, m.StopFailure, m.StopExitCode, m.EndedAtExact = b.StopResult, b.StopFailure, b.StopExitCode, b.EndedAtExact
 	for name, list := range b.Lists {
 		m.Lists[name] = MatchList{list.Values, list.Count, a.Lists[name].Capacity}
 	}

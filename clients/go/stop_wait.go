@@ -28,7 +28,7 @@ func (c *Client) WaitForStop(ctx context.Context, name MatchName) (*Match, error
 	for {
 		match, err := c.GetMatch(ctx, name)
 		if errors.Is(err, ErrMatchNotFound) && name.Name != "" && name.MatchUID != "" {
-			end := responseBody{State: "Ended", Outcome: OutcomeUnknown, EndReason: "Unknown", GameServerName: name.Name}
+			end := responseBody{State: "Ended", Outcome: OutcomeUnknown, EndReason: "Unknown", StopResult: StopUnknown, GameServerName: name.Name}
 			end.Fleet, end.MatchID, end.World, end.Region, end.MatchUID = name.Fleet, name.MatchID, name.World, name.Region, name.MatchUID
 			match = end.toMatch(cmp.Or(name.Namespace, c.namespace), name.Endpoint)
 		} else if err != nil {
@@ -50,12 +50,4 @@ func (c *Client) WaitForStop(ctx context.Context, name MatchName) (*Match, error
 		case <-time.After(stopPoll):
 		}
 	}
-}
-
-// stopResult is never empty for a match that has an outcome. An allocator of 0.11.0 gives none.
-func (b *responseBody) stopResult() StopResult {
-	if b.StopResult == "" && b.Outcome != "" {
-		return StopUnknown
-	}
-	return b.StopResult
 }

@@ -21,9 +21,7 @@ export async function waitForStop(host: Host, named: MatchOptions, signal?: Abor
       if (error.reason !== "MATCH_NOT_FOUND" || !gameServerName || !matchUid) throw error;
       return { ...FORGOTTEN, gameServerName, matchUid, ...(match?.outcome && match), ...UNKNOWN_STOP };
     });
-    // An allocator of another cluster may be too old to know of stops.
-    if (match.outcome && match.stopResult !== "Stopping")
-      return match.stopResult ? match : { ...match, ...UNKNOWN_STOP };
+    if (match.outcome && match.stopResult !== "Stopping") return match;
     await sleep(POLL_MS, undefined, { signal }).catch(() => {});
   }
 }

@@ -93,9 +93,8 @@ internal sealed record Body
         Outcome = Enum.TryParse<MatchOutcome>(Outcome, out var outcome) ? outcome : null,
         EndCause = EndCause is { Length: > 0 } ? EndCause : EndReason ?? "",
         MatchIdLabels = MatchIdLabels ?? [],
-        // An allocator of 0.11.0 gives no result.
         StopResult = Enum.TryParse<StopResult>(StopResult, out var stop) ? stop
-            : Outcome is { Length: > 0 } ? Client.StopResult.Unknown : null,
+            : StopResult is { Length: > 0 } ? Client.StopResult.Unknown : null,
         StopFailure = StopFailure ?? "",
         StopExitCode = StopExitCode,
         EndedAtExact = EndedAtExact,

@@ -94,7 +94,7 @@ internal sealed class MatchCheck(MatchGroup group, CallContext context, Action<s
         }
         catch (MatchNotFoundException)
         {
-            onEnd(matchUid, new() { Outcome = "Unknown", EndReason = "Unknown" });
+            onEnd(matchUid, new() { Outcome = "Unknown", EndReason = "Unknown", StopResult = "Unknown" });
         }
         catch (InvalidRequestException error)
         {

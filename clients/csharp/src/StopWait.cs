@@ -17,7 +17,7 @@ internal static class StopWait
             catch (MatchNotFoundException) when (name is { Name.Length: > 0, MatchUid.Length: > 0 })
             {
                 var end = new Body { Fleet = name.Fleet, MatchId = name.MatchId, World = name.World, Region = name.Region, MatchUid = name.MatchUid };
-                match = (end with { GameServerName = name.Name, Outcome = "Unknown", EndReason = "Unknown" }).ToMatch(@namespace, name.Endpoint ?? "");
+                match = (end with { GameServerName = name.Name, Outcome = "Unknown", EndReason = "Unknown", StopResult = "Unknown" }).ToMatch(@namespace, name.Endpoint ?? "");
             }
             // A replica that has restarted may no longer know the outcome.
             if (match.StopResult is not (null or StopResult.Stopping))

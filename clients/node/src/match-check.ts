@@ -132,7 +132,8 @@ export class MatchCheck {
     const gameServerName = matches.get(matchUid)?.name;
     const request = { namespace: place.namespace, region: place.region, gameServerName, matchUid };
     const outcome = await this.#call("get", request, this.#homes);
-    if (outcome instanceof MatchNotFoundError) this.#onEnd(matchUid, { outcome: "Unknown", endReason: "Unknown" });
+    if (outcome instanceof MatchNotFoundError)
+      this.#onEnd(matchUid, { outcome: "Unknown", endReason: "Unknown", stopResult: "Unknown" });
     else if (outcome instanceof InvalidRequestError) this.#reportMatch(outcome, matchUid);
     else if (outcome instanceof AllocatorError) this.#report(outcome, namesOf(place));
     // Without an outcome, the end is not final yet.

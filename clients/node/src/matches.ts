@@ -60,8 +60,7 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     outcome: body.outcome ?? "",
     endCause: body.endCause || (body.endReason ?? ""),
     matchIdLabels: body.matchIdLabels ?? [],
-    // An allocator of 0.11.0 gives no result.
-    stopResult: body.stopResult || (body.outcome ? "Unknown" : ""),
+    stopResult: body.stopResult ?? "",
     stopFailure: body.stopFailure ?? "",
     stopExitCode: body.stopExitCode ?? 0,
     endedAtExact: body.endedAtExact ?? false,

@@ -21,7 +21,7 @@ export async function waitForStop(
       if (!(error instanceof MatchNotFoundError && asked.name && asked.matchUid)) throw error;
       const { fleet, matchId, world, region, name: gameServerName, matchUid, endpoint = "" } = asked;
       const end = { fleet, matchId, world, region, gameServerName, matchUid, endReason: "Unknown" };
-      match = toMatch({ ...end, outcome: "Unknown" }, named.namespace, endpoint);
+      match = toMatch({ ...end, outcome: "Unknown", stopResult: "Unknown" }, named.namespace, endpoint);
     }
     if (match.stopResult && match.stopResult !== "Stopping")
       // A replica that has restarted may no longer know the outcome.

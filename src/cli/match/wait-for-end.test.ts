@@ -48,7 +48,6 @@ test.each<[string, JsonObject, Reply[], object]>([
   ["a restart that leaves nothing", STOPPING, [MISS], stop("Unknown")],
   ["a restart that loses the outcome", STOPPING, [stop("Unknown", { outcome: "Unknown" })], stop("Unknown")],
   ["a record that only the server's name finds", stop("Unknown"), [KILLED], KILLED],
-  ["an allocator of 0.11.0", ended("a", "Completed"), [ended("a", "Completed")], stop("Unknown")],
 ])("a wait for the stop through %s", async (_, end, replies, expected) => {
   const clock = new FakeClock();
   const getMatch = async (): Promise<JsonObject> => {

@@ -50,7 +50,7 @@ export const MATCH_CALLS: Scenarios = {
     expect(await other.endMatch(unknown)).toBe("NotFound");
   },
 
-  async "a wait for the stop follows one match, and never takes a missing result for a clean one"(open) {
+  async "a wait for the stop follows one match, and never takes an unknown result for a clean one"(open) {
     const endpoint = await (await Cluster.open("a")).endpoint();
     const client = await open({ url: endpoint.url });
     const stored = await client.allocate(match);
@@ -61,8 +61,7 @@ export const MATCH_CALLS: Scenarios = {
     endpoint.faults.push(success({ ...names, state: "Running" }), stopping, success({ ...end, ...killed }));
     expect(await client.waitForStop(match)).toMatchObject({ outcome: "Completed", ...killed });
     expect(endpoint.posts.at(-1)?.body).toMatchObject(names);
-    // As an allocator of 0.11.0 responds.
-    endpoint.faults.push(success(end));
+    endpoint.faults.push(success({ ...end, stopResult: "Unknown" }));
     expect(await client.waitForStop(stored)).toMatchObject({ outcome: "Completed", stopResult: "Unknown" });
 
     const forgotten = { name: "gone", matchUid: "uid/1" };

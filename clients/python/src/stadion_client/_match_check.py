@@ -96,7 +96,8 @@ class MatchCheck:
         name = self._group.results[match_uid][0]["name"]
         outcome = await self._call("get", {"gameServerName": name, "matchUid": match_uid}, self._homes)
         if isinstance(outcome, MatchNotFoundError):
-            self._on_end(match_uid, {"state": "Ended", "outcome": "Unknown", "endReason": "Unknown"})
+            end = {"state": "Ended", "outcome": "Unknown", "endReason": "Unknown", "stopResult": "Unknown"}
+            self._on_end(match_uid, end)
         elif isinstance(outcome, InvalidRequestError):
             self._report_match(outcome, match_uid)
         elif isinstance(outcome, AllocatorError):

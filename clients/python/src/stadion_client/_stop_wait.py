@@ -25,7 +25,7 @@ async def wait_for_stop(
                 names.update(gameServerName=last.name, matchUid=last.match_uid)
             if not (names.get("gameServerName") and names.get("matchUid")):
                 raise
-            end = {**names, "state": "Ended", "outcome": "Unknown", "endReason": "Unknown"}
+            end = {**names, "state": "Ended", "outcome": "Unknown", "endReason": "Unknown", "stopResult": "Unknown"}
             match = to_match(end, request["namespace"], last.endpoint if last else "")
         if match.stop_result not in ("", "Stopping"):
             # A replica that has restarted may no longer know the outcome.

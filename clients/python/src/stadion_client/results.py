@@ -183,8 +183,7 @@ def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
         outcome=body.get("outcome", ""),
         end_cause=body.get("endCause") or body.get("endReason", ""),
         match_id_labels=body.get("matchIdLabels", []),
-        # An allocator of 0.11.0 gives no result.
-        stop_result=body.get("stopResult") or ("Unknown" if body.get("outcome") else ""),
+        stop_result=body.get("stopResult", ""),
         stop_failure=body.get("stopFailure", ""),
         stop_exit_code=body.get("stopExitCode", 0),
         ended_at_exact=body.get("endedAtExact", False),
