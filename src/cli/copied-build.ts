@@ -2,7 +2,7 @@
 import { homedir } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { resolveCommand } from "#local/resolve-command.ts";
-import { refuseOldAgent } from "#local/upgrade/old-releases.ts";
+import { refuseOldAgent } from "#local/upgrade/old-agent.ts";
 import { statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
@@ -69,7 +69,7 @@ export function resolveInCopy(
   return [inBuild(folder, found) ?? found, ...args];
 }
 
-/** Throws `StadionError` if the running node agent may ignore a fleet's folder or snapshot. */
+/** Throws `StadionError` if the running node agent is too old to be given a fleet's folder or snapshot. */
 export async function requireCopyingAgent({ agent }: Session): Promise<void> {
   refuseOldAgent(await agent.identity().catch(() => undefined));
 }

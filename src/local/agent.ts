@@ -18,7 +18,7 @@ export interface AgentPort {
   usage(): Promise<NodeUsage>;
   /**
    * `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period.
-   * With `upgrade`, it rejects with `Conflict` if a game has just begun a match. An agent of 0.11.0 stops regardless.
+   * With `upgrade`, it rejects with `Conflict` if a game has just begun a match.
    */
   stop(keep: "servers" | "none", options?: { readonly now?: boolean; readonly upgrade?: boolean }): Promise<void>;
 }

@@ -17,7 +17,7 @@ import { sdkPortsBeside } from "./sdk-ports.ts";
 import { DEFAULT_ALLOCATOR_PORT, DEFAULT_METRICS_PORT, PREFER_DEFAULT_PORT } from "./service-endpoints.ts";
 import { Supervisor } from "./supervisor/supervisor.ts";
 import { AgentHandover } from "./upgrade/agent-handover.ts";
-import { refuseOldGames } from "./upgrade/old-releases.ts";
+import { refuseOldAgent } from "./upgrade/old-agent.ts";
 
 export interface ClusterOptions {
   readonly installation: Installation;
@@ -75,13 +75,10 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
           `--${name}-port ${port} is within ${flag} ${first}-${last}: a game server that gets this TCP port cannot use it.`,
         );
   if (options.nodeAddress !== undefined) await checkResolves(options.nodeAddress);
+  // The control plane starts beside the agent's takeover, and would change the store. An agent that is silent now is checked there.
+  refuseOldAgent(await options.agent.identity().catch(() => undefined));
 
   const folder = await openDataFolder(options.dataDir);
-  if (!folder.isNew)
-    await refuseOldGames(folder.path).catch((error: unknown) => {
-      folder.release();
-      throw error;
-    });
   // The agent may need the token before the control plane is up. The control plane reports a token that is unusable.
   if (usesNamedPipes()) await apiToken(folder.path).catch(() => {});
   if (folder.lostDatabase !== undefined)

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, fstatSync, writeFileSync } from "node:fs";
+import { closeSync, fstatSync } from "node:fs";
 import { Socket } from "node:net";
 import { constants } from "node:os";
 import type { Readable, Writable } from "node:stream";
@@ -95,7 +95,6 @@ export class GameProcess {
     const [out, err] = pipes;
     const output = hasOutput ? "pipe" : "inherit";
     const id = randomUUID();
-    nameProcess();
     // Until the real handlers exist, a signal must not end the wrapper and leave the game behind. They still receive it.
     // Any earlier, and a signal to the process group would be ignored while there is no game to receive it.
     for (const name of SIGNALS) process.on(name, () => {});
@@ -317,15 +316,6 @@ function killGroupWithWrapper(game: ChildProcess, exited: Promise<unknown>): voi
   });
   watchdog.on("error", () => {});
   void exited.then(() => watchdog.stdin?.destroy());
-}
-
-/** Unlike `process.title`, this keeps the command line. */
-function nameProcess(): void {
-  try {
-    if (process.platform === "linux") writeFileSync("/proc/self/comm", "stadion-wrap");
-  } catch {
-    // Only the node agent of 0.11.0 needs the name, and it cannot run without /proc.
-  }
 }
 
 function isNullDevice(descriptor: number): boolean {

@@ -116,7 +116,7 @@ async function stopWithoutSupervisor(session: Session, options: StopOptions): Pr
   if (await isSocketListening(supervisorSocket(folder)))
     throw new StadionError(
       "Refused",
-      `the cluster in ${folder} does not accept stop requests: it is suspended or stopping already, belongs to start(), or runs an earlier version. Stop it where it was started`,
+      `the cluster in ${folder} does not accept stop requests: it is suspended or stopping already, or belongs to start(). Stop it where it was started`,
     );
   const running = await agent.identity();
   const games = (await orphanedGames(folder)).length;

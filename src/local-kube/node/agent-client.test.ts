@@ -1,11 +1,9 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer as createHttpServer } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { statusError } from "#api/meta/status.ts";
 import { createAgentClient } from "./agent-client.ts";
 
 test("a log stream rejects with ECONNRESET when the agent dies mid-response", async () => {
@@ -53,14 +51,10 @@ test("distinguishes an unresponsive agent from a missing one", async () => {
   for (const caller of callers) caller.destroy();
 });
 
-test("explains that an agent of an earlier release serves no streams", async () => {
+test("a stream is unavailable while no agent listens", async () => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-agent-client-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const path = join(folder, "agent.sock");
   const open = () => createAgentClient(path).openStream("exec", new URLSearchParams(), {}, AbortSignal.any([]));
   await expect(open()).rejects.toMatchObject({ code: "ServiceUnavailable" });
-  const { status } = statusError("NotFound", "unknown node agent path");
-  await using server = createHttpServer((_, response) => response.writeHead(404).end(JSON.stringify(status)));
-  await once(server.listen(path), "listening");
-  await expect(open()).rejects.toThrow("earlier release");
 });

@@ -8,7 +8,7 @@ import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { NodeUsage } from "#api/core/usage.ts";
 import type { UpgradeResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, parseJson } from "#api/meta/json.ts";
-import { badRequest, isNotFound, type Status, StatusError, statusError } from "#api/meta/status.ts";
+import { isNotFound, type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isNotListening } from "#net/http/socket-probe.ts";
 import type { AgentIdentity, ContainerInfo, Keep } from "./agent-server.ts";
@@ -119,12 +119,9 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
       return readFrames(await call("GET", path, { signal }).catch(unavailableIfGone));
     },
     openStream: async (kind, query, handshake, signal) => {
-      const { headers, socket } = await call("GET", `/${kind}?${query}`, { signal }, handshake).catch((error) => {
-        if (!isNotFound(error)) return unavailableIfGone(error);
-        throw badRequest(
-          `the node agent is from an earlier release, and cannot serve ${kind}. \`stadion status\` shows what its upgrade waits for.`,
-        );
-      });
+      const { headers, socket } = await call("GET", `/${kind}?${query}`, { signal }, handshake).catch(
+        unavailableIfGone,
+      );
       return { type: "upgrade", status: 101, headers: headers as Record<string, string>, stream: socket };
     },
     stop: async (keep, { now = false, upgrade = false } = {}) => {

@@ -52,9 +52,6 @@ export interface AgentIdentity {
   readonly ready: boolean;
   /** Set while it is stopping its Pods, after which it exits. */
   readonly stopping?: true;
-  /** The CLI of 0.11.0 requires these two. */
-  readonly copiesBuilds?: true;
-  readonly separatesFolders?: true;
 }
 
 export interface ContainerInfo {

@@ -181,8 +181,6 @@ class ProcessNodeAgent implements NodeAgent {
         ...(build !== undefined && { build }),
         settings,
         startedAt,
-        copiesBuilds: true,
-        separatesFolders: true,
         ready: this.#isReady && this.#hears,
         ...(this.#isStoppingPods && { stopping: true }),
       }),

@@ -6,7 +6,7 @@ import { aborted } from "#runtime/runnable.ts";
 import { type AgentIdentity, type AgentPort, isSilent } from "../agent.ts";
 import type { ClusterEvent } from "../events.ts";
 import type { Handover } from "../upgrade/agent-handover.ts";
-import { refuseOldAgent } from "../upgrade/old-releases.ts";
+import { refuseOldAgent } from "../upgrade/old-agent.ts";
 import type { AgentChange } from "../upgrade/pending-upgrade.ts";
 import type { Child } from "./child.ts";
 

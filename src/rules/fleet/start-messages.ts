@@ -57,7 +57,7 @@ export function describeUnavailable(problem: StartProblem, counts: StartCounts):
 const COUNTS = /; \d+ of \d+ servers [^;]*$/;
 const RETRY = /; servers are failing [^;]*; retrying (?:at once|(?:one server )?every (\d+) s)$/;
 
-/** Controllers up to 0.3 store no `startProblems`, and an outdated CRD drops them. A message in another form is kept whole. */
+/** A status that was stored up to 0.3 has no `startProblems`, and an outdated CRD drops them. A message in another form is kept whole. */
 export function problemsInConditions({ metadata, status }: GameServerSet): StartProblem[] {
   const problems: StartProblem[] = [];
   const backingOff = conditionOf(status?.conditions, "BackingOff");

@@ -21,8 +21,8 @@ export const currentAllocation = ({ metadata, status }: GameServer): string | un
   status?.state === "Allocated" ? allocationIdOf(metadata.annotations) : undefined;
 
 /**
- * Like `currentAllocation`, but leaves out the calls of `JoinMatch`, which only hold seats. An allocator of 0.11.0 or earlier
- * does not update the record, so its joins count.
+ * Like `currentAllocation`, but leaves out the calls of `JoinMatch`, which only hold seats. Any other write of an allocator
+ * outdates the record.
  */
 export function allocationBeforeJoins(server: GameServer): string | undefined {
   const { annotations } = server.metadata;

@@ -49,7 +49,7 @@ test("each restart skips the serials that a million unsaved calls may have used"
 test("each new journal has an ID of its own", () => {
   const ids = [initialState().id, restoredState(undefined).id, restoredState({}).id];
   expect(new Set(ids).size).toBe(3);
-  for (const id of ids) expect(id).toMatch(/^2-[0-9a-f]{8}$/);
+  for (const id of ids) expect(id).toMatch(/^[0-9a-f]{8}$/);
 });
 
 test("an invalid optional field costs no pending change", () => {

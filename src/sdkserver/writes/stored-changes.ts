@@ -66,8 +66,7 @@ export function initialState(): StoredChanges {
   const id = Math.floor(Math.random() * 2 ** 32)
     .toString(16)
     .padStart(8, "0");
-  // Without the prefix, the controller of 0.11.0 warns that held seats will not expire.
-  return { id: `2-${id}`, serial: 0, changes: [] };
+  return { id, serial: 0, changes: [] };
 }
 
 /** As JSON; `restoredState` reads it. */

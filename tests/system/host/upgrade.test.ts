@@ -6,16 +6,12 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Node } from "#api/core/node.ts";
-import type { Pod } from "#api/core/pod.ts";
-import type { JsonObject } from "#api/meta/json.ts";
-import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { Cluster, STADION } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { fleet } from "#tests/process-harness/manifests.ts";
 
 const { UPGRADE_FROM } = process.env;
-const OLD_POD = { metadata: { annotations: { "agones.dev/sdk-version": "0.4.0" } } };
 const GAME = join(import.meta.dirname, "streaming-game.mjs");
 
 /** Each fleet is named after its game's mode. `rest` is the example game. */
@@ -100,28 +96,4 @@ test("a pending upgrade can be repeated, undone and forced", { tags: "full" }, a
     expect(metadata.annotations?.["stadion.dev/sdk-streams"]).toBe("Open");
   });
   expect(await pending()).toBeUndefined();
-});
-
-test("a start is refused while a game of 0.4.0 runs, and the folder opens once that has stopped", async () => {
-  const { cluster, names } = await open({ rest: 1 });
-  const [name] = await names("rest");
-  const pid = await cluster.pid(name);
-  const path = `/api/v1/namespaces/default/pods/${name}`;
-  const pod = await cluster.get<Pod>(path);
-  await cluster.ask({
-    method: "PUT",
-    path,
-    body: JSON.stringify(applyMergePatch(pod as unknown as JsonObject, OLD_POD)),
-  });
-  await cluster.stadion("stop --keep-servers");
-  await cluster.supervisor.ended;
-
-  expect(await cluster.launch().ended).toMatchObject({
-    code: 1,
-    err: expect.stringContaining(`default/${name} is from`),
-  });
-  expect(cluster.processes()).toContainEqual(expect.objectContaining({ pid }));
-  await cluster.stadion("stop --end-servers --yes");
-  await cluster.start();
-  await cluster.servers("rest", 1);
 });

@@ -15,16 +15,6 @@ chart are not, nor are ours with cleanupOnDelete. These checks refuse an upgrade
 
 {{- $agones := .Values.agones }}
 {{- if .Release.IsUpgrade }}
-  {{- /* Only 0.11.0 works with the oldest sidecars. Agones' versions start with 1. */}}
-  {{- range $namespace := .Values.gameservers.namespaces }}
-    {{- range (lookup "v1" "Pod" $namespace "").items }}
-      {{- $version := dig "metadata" "annotations" "agones.dev/sdk-version" "" . }}
-      {{- if and (regexMatch `^0\.[1-4]\.` $version) (has .status.phase (list "Pending" "Running")) }}
-        {{- fail (printf "game server %s/%s is from Stadion %s, but must be from 0.5.0 or later. On 0.11.0, run \"stadion rollout restart\" for each fleet, and let the old matches end" $namespace .metadata.name $version) }}
-      {{- end }}
-    {{- end }}
-  {{- end }}
-
   {{- if not $agones.crds.install }}
     {{- range list "gameservers.agones.dev" "gameserversets.agones.dev" "fleets.agones.dev" }}
       {{- if include "stadion.deletedIfOmitted" (list $ (lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" .)) }}

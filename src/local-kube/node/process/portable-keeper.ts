@@ -59,8 +59,6 @@ async function run({ runFile, socket, command, environment, workingDirectory, st
     socket,
     keeperPid: process.pid,
     mainPid: child.pid,
-    forwardsStop: true,
-    readsNotes: true,
   };
   writeFileSync(keeperFileOf(runFile), JSON.stringify(record), { mode: 0o600 });
   const [[code, signal]] = await Promise.all([once(child, "exit"), respond(record)]);

@@ -16,9 +16,6 @@ export interface KeeperRecord {
   readonly socket: string;
   readonly keeperPid: number;
   readonly mainPid: number;
-  /** The node agent of 0.11.0 requires these two. */
-  readonly forwardsStop?: true;
-  readonly readsNotes?: true;
 }
 
 /** One line of `RUN.notes`, through which an agent, its successor and the keeper work together. */
