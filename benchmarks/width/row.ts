@@ -1,13 +1,11 @@
 /** The kinds of rows. In a command or a page's query, `{NAME}` stands for what the set-up has put in `stage.names`. */
 import type { JsonObject } from "@bufbuild/protobuf";
 import type { ViewQuery } from "#dashboard/view-query.ts";
-import type { AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
-import type { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { hasChromium } from "#tests/process-harness/chromium.ts";
 import type { AllocatorClient } from "../../clients/node/src/index.ts";
 import { scaled } from "../allocation/allocator-load.ts";
 import type { CommandOptions } from "./command.ts";
-import type { Stage } from "./stage.ts";
+import type { GrpcMethod, Stage } from "./stage.ts";
 import { type Usage, usageOf } from "./usage.ts";
 
 /** Rows that share a cluster and a set-up. They run in order, and may change the cluster. */
@@ -60,8 +58,6 @@ export const client = (
   call: Call<Promise<unknown>>,
   times = CALLS,
 ): Row => repeated(`client ${name}`, times, call);
-
-export type GrpcMethod = keyof typeof AllocationService.method | keyof typeof MatchService.method;
 
 /** A gRPC call of the allocator. */
 export const grpc = (method: GrpcMethod, request: Call<JsonObject>): Row =>

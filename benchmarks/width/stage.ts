@@ -14,8 +14,9 @@ import { type Allocation, AllocatorClient } from "../../clients/node/src/index.t
 import { interruptOnExit, RunningCluster } from "../cluster.ts";
 import { type CommandOptions, runStadion, STADION } from "./command.ts";
 import { Dashboard } from "./dashboard.ts";
-import type { GrpcMethod } from "./row.ts";
 import { totalUsage, type Usage } from "./usage.ts";
+
+export type GrpcMethod = keyof typeof AllocationService.method | keyof typeof MatchService.method;
 
 const START = [process.execPath, STADION, "start", "--no-quick-start", "--api-port=0", "--allocator-port=0"];
 const METHODS = { ...AllocationService.method, ...MatchService.method };
