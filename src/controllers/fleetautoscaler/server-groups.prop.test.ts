@@ -12,6 +12,7 @@ import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { decideStatus } from "../gameserverset/decide-status.ts";
 import { batch, ChangingCaches, FLEET, OVERFLOW, SETS } from "../testing/changing-caches.ts";
 import {
+  avoidedServers,
   type FleetView,
   sizeOf,
   strandedServers,
@@ -46,8 +47,9 @@ function decisions(view: FleetView) {
   });
   return {
     sizes,
-    fresh: { ...decideNewServer(view, "list", "players") },
+    fresh: [{ ...decideNewServer(view, "list", "players") }, { ...decideNewServer(view, "counter", "rooms") }],
     reported: withReportedCapacities(view).spec.template.spec.counters,
+    avoided: sizeOf(avoidedServers(view)),
     stranded: sizeOf(strandedServers(view)),
     reviewed: withoutAvoidedSlots(withLostServersInUse(view)).status,
   };

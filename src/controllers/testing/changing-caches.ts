@@ -67,6 +67,8 @@ const keysOf = <T extends object>(object: T) => Object.keys(object) as (keyof T)
 const mostly = <const T>(usual: T, ...others: T[]) =>
   fc.oneof({ weight: 3, arbitrary: fc.constant(usual) }, fc.constantFrom(...others));
 
+const TRAITS = [...keysOf(ANNOTATIONS), "deleting", "world", "marked", "tracked", "noSlots", "edited"] as const;
+
 const serverChange = fc.record({
   do: mostly("putServer", "putServer", "recreateServer"),
   name: fc.constantFrom(...NAMES),
@@ -78,7 +80,9 @@ const serverChange = fc.record({
   node: fc.constantFrom(...NODES, undefined),
   count: mostly(0, 1, 3, 5),
   capacity: mostly(4n, 2n, 2n, 9n, 2n ** 63n - 1n),
-  trait: mostly(undefined, ...keysOf(ANNOTATIONS), "deleting", "world", "marked", "tracked", "noSlots", "edited"),
+  trait: mostly(undefined, ...TRAITS),
+  /** Another server, which differs only in this. */
+  twin: fc.constantFrom(undefined, "same", ...TRAITS),
 });
 
 const change = fc.oneof(
@@ -113,7 +117,7 @@ function serverOf({ name, set, state, node, count, capacity, trait }: ValueOf<ty
       ...(set && { ownerReferences: [controllerReference(SETS[set])] }),
       ...(trait === "deleting" && { deletionTimestamp: START }),
     },
-    spec: { ...templateOf(set ?? "").spec, ...(trait === "edited" && { counters: slots.counters }) },
+    spec: { ...templateOf(set ?? "").spec, ...(trait === "edited" && { counters: { rooms: { capacity: 7n } } }) },
     status: {
       nodeName: node,
       ...(trait !== "noSlots" && slots),
@@ -165,9 +169,9 @@ export class ChangingCaches implements AsyncDisposable {
       else if (each.do === "putNode") this.#putNode(each.name, each.state);
       else {
         if (each.do === "recreateServer") this.#delete("GameServer", each.name);
-        const server = serverOf(each);
-        const uid = this.#of("GameServer").get(each.name)?.metadata.uid ?? `uid-${this.#version}`;
-        this.put({ ...server, metadata: { ...server.metadata, uid } });
+        this.#putServer(serverOf(each));
+        const trait = each.twin === "same" ? each.trait : each.twin;
+        if (each.twin) this.#putServer(serverOf({ ...each, name: `${each.name}-twin`, trait }));
       }
     }
     await this.clock.advance(0);
@@ -184,6 +188,11 @@ export class ChangingCaches implements AsyncDisposable {
     this.#stop.abort();
     this.#expire(...this.#watches.keys());
     await this.#running;
+  }
+
+  #putServer(server: GameServer): void {
+    const uid = this.#of("GameServer").get(server.metadata.name)?.metadata.uid ?? `uid-${this.#version}`;
+    this.put({ ...server, metadata: { ...server.metadata, uid } });
   }
 
   #putNode(name: string, state: keyof typeof NODE_PARTS): void {
