@@ -107,11 +107,15 @@ export const batch = fc.record({
 
 type ValueOf<A> = A extends fc.Arbitrary<infer T> ? T : never;
 
-function serverOf({ name, set, state, node, count, capacity, trait }: ValueOf<typeof serverChange>): GameServer {
+function serverOf(
+  { name, set, state, node, count, capacity, trait }: ValueOf<typeof serverChange>,
+  uid: string,
+): GameServer {
   const values = Array.from({ length: count }, (_, at) => String(at));
   const slots = { counters: { rooms: { count: BigInt(count), capacity } }, lists: { players: { capacity, values } } };
   const server = buildGameServer(name, state, {
     metadata: {
+      uid,
       labels: { ...(set && { [FLEET_LABEL]: "arena" }), ...(trait === "marked" && OVERFLOW.labels) },
       annotations: ANNOTATIONS[trait as keyof typeof ANNOTATIONS],
       ...(set && { ownerReferences: [controllerReference(SETS[set])] }),
@@ -169,9 +173,9 @@ export class ChangingCaches implements AsyncDisposable {
       else if (each.do === "putNode") this.#putNode(each.name, each.state);
       else {
         if (each.do === "recreateServer") this.#delete("GameServer", each.name);
-        this.#putServer(serverOf(each));
+        this.#putServer(each);
         const trait = each.twin === "same" ? each.trait : each.twin;
-        if (each.twin) this.#putServer(serverOf({ ...each, name: `${each.name}-twin`, trait }));
+        if (each.twin) this.#putServer({ ...each, name: `${each.name}-twin`, trait });
       }
     }
     await this.clock.advance(0);
@@ -190,9 +194,9 @@ export class ChangingCaches implements AsyncDisposable {
     await this.#running;
   }
 
-  #putServer(server: GameServer): void {
-    const uid = this.#of("GameServer").get(server.metadata.name)?.metadata.uid ?? `uid-${this.#version}`;
-    this.put({ ...server, metadata: { ...server.metadata, uid } });
+  #putServer(server: ValueOf<typeof serverChange>): void {
+    const uid = this.#of("GameServer").get(server.name)?.metadata.uid ?? `uid-${this.#version}`;
+    this.put(serverOf(server, uid));
   }
 
   #putNode(name: string, state: keyof typeof NODE_PARTS): void {
