@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { statusError, unlessNotFound } from "#api/meta/status.ts";
+import { isNotFound, statusError, unlessNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { openLog } from "#operations/logs.ts";
 import { describeMatch } from "#rules/match/describe.ts";
@@ -12,7 +12,7 @@ import { readMatch } from "#rules/match/read.ts";
 import { explain } from "./errors.ts";
 import type { MatchLog, MatchRow } from "./match-protocol.ts";
 import { findMatchRow } from "./match-views.ts";
-import type { Backend } from "./options.ts";
+import type { Backend, MatchLogOptions } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
 import { newestNamed } from "./server-page.ts";
 import { requireName } from "./view-query.ts";
@@ -26,24 +26,29 @@ export async function readMatchLog(backend: Backend, body: JsonObject, signal: A
   if (!match) throw statusError("NotFound", `This match of game server ${name} is not known`);
   const follow = body.untilEnd === true && match.endedAt !== undefined;
   const lines: string[] = [];
+  let problem: string | undefined;
+  const warn = (message: string): void => {
+    problem = `Note: ${message}.`;
+  };
   try {
-    for await (const block of linesOf(backend, match, follow, signal)) {
+    for await (const block of linesOf(backend, match, { tail: MAX_LOG_LINES, follow, warn }, signal)) {
       for (const line of block.toString().split("\n")) lines.push(line);
       lines.splice(0, lines.length - MAX_LOG_LINES);
     }
-    return { text: lines.join("\n") };
+    return { text: lines.join("\n"), problem, reach: follow ? "End" : "Now" };
   } catch (error) {
-    if (lines.length > 0) return { text: lines.join("\n"), problem: `The rest is missing: ${explain(error)}.` };
+    const why = isNotFound(error) ? "the cluster no longer has its server's log" : explain(error);
+    if (lines.length > 0) return { text: lines.join("\n"), problem: `The rest is missing: ${why}.` };
     const lastLines = recordedLines(backend, match);
     const rest = lastLines ? "Its record has these last lines." : "Its server's page may have more.";
-    return { text: lastLines, problem: `Cannot show the log of this match: ${explain(error)}. ${rest}` };
+    return { text: lastLines, problem: `Cannot show the log of this match: ${why}. ${rest}` };
   }
 }
 
 async function* linesOf(
   backend: Backend,
   match: MatchRow,
-  follow: boolean,
+  options: MatchLogOptions,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer | string> {
   const { caches, client, transport, isLocal = false, matchLog } = backend;
@@ -57,9 +62,9 @@ async function* linesOf(
     newestNamed(cache, namespace, name) === uid &&
     isAlone(observed.server, match, isLocal)
   ) {
-    const request = { namespace, name, container: observed.server.spec.container, tail: MAX_LOG_LINES, signal };
+    const request = { namespace, name, container: observed.server.spec.container, tail: options.tail, signal };
     // A server that can be reused has a log that never ends.
-    const isLast = follow && !observed.server.spec.reuse;
+    const isLast = options.follow && !observed.server.spec.reuse;
     const whole = await text(await openLog(transport, { ...request, follow: isLast, includeEnded: isLocal }));
     // The next match may have begun during the read.
     const later = (await unlessNotFound(client.get(GAMESERVERS, namespace, name))) ?? observed.server;
@@ -69,7 +74,7 @@ async function* linesOf(
   }
   // The local node agent cuts out only the matches that have an ID.
   if (!matchLog || (isLocal && !match.matchId)) throw new Error(NO_ID);
-  yield* matchLog(match, { tail: MAX_LOG_LINES, follow }, signal);
+  yield* matchLog(match, options, signal);
 }
 
 /** True if the server's log has no other match. A Pod's log has all runs, and a local one only the latest. */

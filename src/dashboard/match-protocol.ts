@@ -103,4 +103,6 @@ export interface MatchLog {
   readonly text: string;
   /** Why the text is missing or incomplete. */
   readonly problem?: string;
+  /** How far it was read: to the game's last line, or to its latest. Absent if the read failed. */
+  readonly reach?: "End" | "Now";
 }

@@ -6,6 +6,13 @@ import type { Clock } from "#runtime/clock.ts";
 import type { ClusterCaches } from "./cluster-cache.ts";
 import type { MatchRow } from "./match-protocol.ts";
 
+export interface MatchLogOptions {
+  readonly tail: number;
+  readonly follow: boolean;
+  /** Is told if the lines may be incomplete. */
+  readonly warn: (message: string) => void;
+}
+
 export interface DashboardOptions {
   readonly client: Client;
   readonly transport: Transport;
@@ -30,11 +37,7 @@ export interface DashboardOptions {
   /** The matches that a local cluster remembers, newest first. */
   readonly earlierMatches?: readonly LoggedMatch[];
   /** Yields the last lines of a match. Throws if they are gone, or mixed with those of other matches. */
-  readonly matchLog?: (
-    match: MatchRow,
-    options: { readonly tail: number; readonly follow: boolean },
-    signal: AbortSignal,
-  ) => AsyncIterable<Buffer>;
+  readonly matchLog?: (match: MatchRow, options: MatchLogOptions, signal: AbortSignal) => AsyncIterable<Buffer>;
   readonly onFleetDeleted?: (name: string) => Promise<void>;
 }
 

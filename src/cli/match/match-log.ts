@@ -20,11 +20,11 @@ export function matchLog(
   session: Session,
   connection: Connection,
   match: FoundMatch,
-  options: MatchLogOptions,
+  options: MatchLogOptions & { readonly warn?: (message: string) => void },
   signal: AbortSignal = session.signal,
 ): AsyncIterable<Buffer> {
   const { client, transport } = connection;
-  const { warn } = sourceOf(session, connection);
+  const { warn = sourceOf(session, connection).warn } = options;
   if (session.kubernetes) return podMatchLog({ client, transport, warn, signal }, match, options);
   const { namespace, matchUid, gameServerName: name } = match;
   // The node agent finds the part of a log only for a match with an ID.

@@ -101,7 +101,9 @@ test("an ended match without an ID has its log in the dashboard", async () => {
   await applyFleet(rig, "nameless");
   await askUdp(await allocate(rig, "nameless", ""), "shutdown");
   await eventually(async () =>
-    expect(await logsOf("nameless", "Completed")).toEqual([{ text: expect.stringContaining("about to shutdown") }]),
+    expect(await logsOf("nameless", "Completed")).toEqual([
+      { text: expect.stringContaining("about to shutdown"), reach: "Now" },
+    ]),
   );
   await remove("nameless");
 });

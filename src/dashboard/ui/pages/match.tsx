@@ -86,12 +86,7 @@ function Log({ match: { server, uid, state, endedAt, stopResult } }: { match: Ma
 
 /** Lines that are on the page stay there when the cluster no longer has them. */
 function later(last: MatchLog | undefined, next: MatchLog): MatchLog {
-  if (!last?.text || last.text === next.text) return next;
-  if (!next.problem) return last.text.startsWith(next.text) && !last.problem ? last : next;
-  return next.text.length > last.text.length
-    ? next
-    : {
-        text: last.text,
-        problem: "The log can no longer be read. These lines were read earlier, and may not be its last.",
-      };
+  if (last?.reach === "End") return last;
+  if (next.reach || !last?.text || next.text.length >= last.text.length) return next;
+  return { text: last.text, problem: "The log can no longer be read, so its last lines may be missing." };
 }

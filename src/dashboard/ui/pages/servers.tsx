@@ -30,7 +30,7 @@ import { formatNumber, plural } from "../format.ts";
 import { fleetHref, hrefWith, serverHref } from "../route.ts";
 
 const runningColumns = ({ servers, hasResources }: ServersView, sort?: string): (Column<ServerRow> | false)[] => [
-  { title: "Version", cell: (server) => <Version {...server} /> },
+  { title: "Version", class: "wrap", cell: (server) => <Version {...server} /> },
   servers.items.some(({ usage }) => usage) && {
     title: "Usage",
     class: "number",
@@ -90,7 +90,7 @@ const ENDED_TABS = [
 ];
 
 const State = ({ server }: { server: ServerRow }): VNode => (
-  <div class="row tight" title={server.drain?.reason ?? server.restriction?.reason}>
+  <div class="row tight badges" title={server.drain?.reason ?? server.restriction?.reason}>
     <ServerBadges server={server} />
     {server.drain && <Badge tone="warning">{server.drain.kind}</Badge>}
     {!server.drain && server.restriction && server.phase !== "Unavailable" && (
