@@ -101,23 +101,23 @@ test.skipIf(!hasChromium)(
   "an open page gains a save's lines, and servers show their usage",
   { timeout: 240_000 },
   async () => {
-    const game = "trap 'sleep 2; echo saved; exit 0' TERM; seq 1200; echo up; while :; do sleep 0.2; done";
-    await cluster.stadion(["run", "--name=saver", "--memory=200Mi", "--ready-on-log=up", "--", "sh", "-c", game]);
+    const game =
+      "trap 'sleep 2; echo saved; exit 0' TERM; x=`seq 5000000`; seq 1200; echo up; while :; do sleep 0.2; done";
+    await cluster.stadion(["run", "--name=saver", "--memory=500Mi", "--ready-on-log=up", "--", "sh", "-c", game]);
     await cluster.stadion("allocate saver --match-id saving");
     await using dashboard = await runDashboard("--data-dir", cluster.dataDir);
     await using browser = await startChromium();
     const page = await browser.newPage();
     await page.goto(`${dashboard.url}#/servers`);
     await link(page, "Memory").click();
-    // A shell needs less than Node.js, whose servers would come first by name too.
-    await shows(page.getByRole("row").last(), /^saver.*\dMi/);
+    await shows(page.getByRole("row").nth(1), /^saver.*\dMi/);
     expect(await page.locator("th[aria-sort]").textContent()).toBe("Memory");
     expect(await accessibilityViolations(page)).toEqual([]);
     await page.getByRole("link", { name: /^saver-/ }).click();
-    await shows(region(page, "Memory and CPU"), /\dMi of 200Mi/);
+    await shows(region(page, "Memory and CPU"), /\dMi of 500Mi/);
     await shows(page.getByRole("main"), /Only the last 1,000 lines.*logs saver-/);
     await link(page, "Open the match").click();
-    await shows(region(page, "Log"), /up$/);
+    await shows(region(page, "Log"), "1200");
     await cluster.stadion("match end saving");
     await shows(region(page, "Log"), "saved");
     await shows(region(page, "Details"), "StopClean");
