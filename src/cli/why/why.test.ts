@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
+import { MATCHHISTORIES } from "#api/endings/history.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { notFound } from "#api/meta/status.ts";
 import { endingOfEvents } from "#diagnosis/ends/event-ending.ts";
@@ -231,6 +232,32 @@ test("the headline of an ending without a record has the reason from its events"
     });
   }
   expect((await run("why a")).out).toMatch(/^GameServer a: The GameServer or its owner was deleted during a match\n/);
+});
+
+test("a server without a record or a log has the stop of its last match from the history", async () => {
+  const { run, client } = await open();
+  const stop = { cause: "Completed", stop: "Unknown", stopExitCode: 143 };
+  // The history lacks the last match of the second server.
+  const ends = Object.entries({ last: 3, earlier: 1 }).map(([server, minute]) => ({
+    ...{ server, matchUid: `${server}/1`, endedAt: time(minute), ...stop },
+  }));
+  await client.create(MATCHHISTORIES, {
+    apiVersion: "stadion.dev/v1",
+    kind: MATCHHISTORIES.kind,
+    metadata: { namespace: "default", name: "1" },
+    spec: { since: time(0), until: time(3), ends },
+  });
+  for (const { server: name } of ends)
+    for (const reason of ["Allocated", "Shutdown"])
+      await client.create(EVENTS, {
+        apiVersion: "v1",
+        kind: "Event",
+        metadata: { namespace: "default", name: `${name}.${reason.toLowerCase()}` },
+        involvedObject: { kind: "GameServer", namespace: "default", name, uid: name },
+        ...{ reason, message: reason, lastTimestamp: time(2) },
+      });
+  expect((await run("why last")).out).toMatch(/143.*may not have saved.*Stop: +Unknown/s);
+  expect((await run("why earlier")).out).toMatch(/^GameServer earlier: The match finished$/m);
 });
 
 test("advice for a crash depends on its signal, and on whether it had a match", () => {

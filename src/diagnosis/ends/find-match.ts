@@ -157,6 +157,20 @@ export async function lastMatchEnd(
   return decideMatchEnd({ answer, ending, seen: log?.matchUid === matchUid ? log.end : undefined });
 }
 
+/** The end of a server's match that was running at a time. Only the history has it, if no log of that match is kept. */
+export async function storedMatchEnd(
+  source: Source,
+  { namespace, uid }: { readonly namespace: string; readonly uid: string | undefined },
+  since: number,
+): Promise<MatchEnd | undefined> {
+  const pages = await optional(source, "MatchHistories", readHistory(source.client, namespace));
+  const answer = reportOf(pages, { since }).matches.findLast(({ matchUid }) => serverUidOf(matchUid) === uid);
+  // Without a stop, the server went on after a completed match.
+  return answer && (answer.stopResult !== "None" || answer.outcome !== "Completed")
+    ? decideMatchEnd({ answer })
+    : undefined;
+}
+
 /** Both start times are copies of one annotation. A reused server's failed stop is recorded after its match. */
 const isEndOf = ({ matchUid, startedAt }: Trace, label: string, ending: Ending): boolean =>
   ending.gameServerUID === serverUidOf(matchUid) &&

@@ -21,7 +21,7 @@ import type { MatchEnd } from "../ends/decide-match-end.ts";
 import { describeCause, knownReason } from "../ends/describe-end.ts";
 import { isLogOf } from "../ends/ended-servers.ts";
 import { endingOfEvents, failedStopIn } from "../ends/event-ending.ts";
-import { lastMatchEnd } from "../ends/find-match.ts";
+import { lastMatchEnd, storedMatchEnd } from "../ends/find-match.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { type KeptFiles, keptFilesOf } from "./kept-files.ts";
@@ -116,11 +116,12 @@ export async function explainServer(
       match,
     };
   if (!server) {
-    const unrecorded = describeUnrecorded(events, log, match);
+    const last = match ?? (await unloggedEnd(source, { namespace, uid }, events));
+    const unrecorded = describeUnrecorded(events, log, last);
     return {
       ...known,
       ...unrecorded,
-      match,
+      match: last,
       ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, log?.wrapperVerdict ?? verdictOfServer(events)),
     };
   }
@@ -151,6 +152,14 @@ function timelineOf(
     ...entry(ending?.endedAt, `Ended: ${ending?.reason}`),
   ].sort((a, b) => Math.floor(Date.parse(a.time) / 1000) - Math.floor(Date.parse(b.time) / 1000));
 }
+
+/** The time of its last allocation keeps an earlier match from standing in for one that the history lacks. */
+const unloggedEnd = async (
+  source: Source,
+  server: Parameters<typeof storedMatchEnd>[1],
+  events: readonly Event[],
+): Promise<MatchEnd | undefined> =>
+  wasInMatch(events) ? storedMatchEnd(source, server, lastTimeOf(events, "Allocated")) : undefined;
 
 /** Events expire long before a kept log does, and some are dropped under load. */
 function describeUnrecorded(
