@@ -24,6 +24,8 @@ export type LaunchResult = Readonly<
 
 /** Lets deferred writes, such as Events, count for their own phase. */
 const SETTLE_MS = 3000;
+/** Kubernetes' garbage collector looks for new kinds this often. Until then, it reads the owner of each Pod. */
+const DISCOVERY_MS = 30_000;
 const SETTINGS = ["agones.extensions.replicas=2", "agones.allocator.install=true", "agones.allocator.replicas=2"];
 /** The simulation binds the Pods, so the cluster's scheduler must leave them alone. */
 const SIMULATED_GAME = {
@@ -66,7 +68,7 @@ async function measure(): Promise<LaunchResult> {
   await using nodes = await SimulatedNodes.start(client, size);
   using _heartbeats = await nodes.joinCluster();
   const steps = new LaunchSteps(client, nodes, size);
-  await sleep(SETTLE_MS);
+  await sleep(DISCOVERY_MS);
   const scaleUp = await phase("scale-up", size, () => steps.scaleUp(SIMULATED_GAME));
   using callers = await Callers.aggregated(account);
   const allocations: number[] = [];

@@ -57,31 +57,16 @@ function schedulingOrder(
     return sorted.sort((a, b) => rank(a) - rank(b));
   }
 
-  const nodes = new Map<string, Node>();
-  const nodeOf = ({ status }: GameServer): Node => {
-    const name = status?.nodeName ?? "";
-    let node = nodes.get(name);
-    if (!node) {
-      const counts = name ? countsByNode.get(name) : undefined;
-      node = counts ? { name, rank: counts.avoided ? 1 : 2, total: counts.ready + counts.allocated } : UNKNOWN_NODE;
-      nodes.set(name, node);
-    }
-    return node;
-  };
-  const byNode: Compare<GameServer> = (a, b) => {
-    const [first, second] = [nodeOf(a), nodeOf(b)];
-    return first.rank - second.rank || first.total - second.total || order(first.name, second.name);
-  };
-  return servers.toSorted(anyOf(byNode, anyOf(notReadyFirst, byPriorityThen(byName))));
+  // A shrinking set sorts its servers in every pass, and many short lists sort faster than one long one.
+  const byNode = Map.groupBy(servers, ({ status: { nodeName = "" } = {} }) => (countsByNode.has(nodeName) ? nodeName : ""));
+  const nodes = [...byNode].map(([name, onNode]) => {
+    const counts = name ? countsByNode.get(name) : undefined;
+    return { name, onNode, rank: counts ? (counts.avoided ? 1 : 2) : 0, total: counts ? counts.ready + counts.allocated : 0 };
+  });
+  const withinNode = anyOf(notReadyFirst, byPriorityThen(byName));
+  return nodes
+    .sort((a, b) => a.rank - b.rank || a.total - b.total || order(a.name, b.name))
+    .flatMap(({ onNode }) => onNode.sort(withinNode));
 }
-
-/** A node's sort key. */
-interface Node {
-  readonly name: string;
-  readonly rank: number;
-  readonly total: number;
-}
-
-const UNKNOWN_NODE: Node = { name: "", rank: 0, total: 0 };
 
 const notReadyFirst: Compare<GameServer> = (a, b) => Number(isBeforeReady(b)) - Number(isBeforeReady(a));
