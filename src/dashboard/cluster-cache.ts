@@ -2,6 +2,7 @@
 
 import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isProcessNode } from "#api/core/pod-requests.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import type { Cluster } from "#diagnosis/checks.ts";
 import type { ObservedServer } from "#diagnosis/ends/observed-servers.ts";
@@ -61,7 +62,7 @@ export class ClusterCache extends ClusterWatch {
 /** Watches the whole cluster if the user may, and otherwise the most recently viewed namespaces. */
 export class ClusterCaches {
   readonly #open: (namespace?: string) => ClusterCache;
-  readonly #clusterWide: ClusterCache;
+  #clusterWide: ClusterCache;
   readonly #byNamespace = new LRUCache<string, ClusterCache>({
     max: MAX_NAMESPACE_CACHES,
     memoMethod: (namespace) => this.#open(namespace),
@@ -71,7 +72,20 @@ export class ClusterCaches {
 
   constructor(cluster: Cluster, clock: Clock) {
     this.#open = (namespace) => new ClusterCache(cluster, clock, namespace);
-    this.#clusterWide = this.#open();
+    this.#clusterWide = this.#openClusterWide();
+  }
+
+  /** A local cluster's node lasts as long as its data folder. Without it, the ends and charts are those of another cluster. */
+  #openClusterWide(): ClusterCache {
+    const cache = this.#open();
+    cache.nodes.informer.addHandler({
+      delete: (node) => {
+        if (!isProcessNode(node) || cache !== this.#clusterWide) return;
+        cache.stop();
+        this.#clusterWide = this.#openClusterWide();
+      },
+    });
+    return cache;
   }
 
   get restricted(): boolean {

@@ -58,10 +58,17 @@ function schedulingOrder(
   }
 
   // A shrinking set sorts its servers in every pass, and many short lists sort faster than one long one.
-  const byNode = Map.groupBy(servers, ({ status: { nodeName = "" } = {} }) => (countsByNode.has(nodeName) ? nodeName : ""));
+  const byNode = Map.groupBy(servers, ({ status: { nodeName = "" } = {} }) =>
+    countsByNode.has(nodeName) ? nodeName : "",
+  );
   const nodes = [...byNode].map(([name, onNode]) => {
     const counts = name ? countsByNode.get(name) : undefined;
-    return { name, onNode, rank: counts ? (counts.avoided ? 1 : 2) : 0, total: counts ? counts.ready + counts.allocated : 0 };
+    return {
+      name,
+      onNode,
+      rank: counts ? (counts.avoided ? 1 : 2) : 0,
+      total: counts ? counts.ready + counts.allocated : 0,
+    };
   });
   const withinNode = anyOf(notReadyFirst, byPriorityThen(byName));
   return nodes
