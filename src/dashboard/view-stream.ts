@@ -58,7 +58,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     const { restricted } = caches;
     const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
     const cache = caches.for(namespace);
-    const { outage } = cache;
+    const { outage, isSettled: wasSettled } = cache;
     const storeFailure = cache.checks.storeFailure;
     const frame: Frame = {
       cluster: ownClusterName(cache) ?? cluster,
@@ -84,7 +84,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     }
     sent = json;
     const pause = clock.sleep(REFRESH_MS, signal).catch(() => {});
-    await (frame.view.type !== "loading" ? pause : Promise.race([pause, cache.settled]));
+    await (wasSettled ? pause : Promise.race([pause, cache.settled]));
   }
 }
 

@@ -91,6 +91,19 @@ test("a match that the watch and the history both know is listed once, with its 
     });
 });
 
+test("the page of an earlier match waits for a slow history, and then shows the match", async () => {
+  const listed = Promise.withResolvers<void>();
+  const { client, expectFrame } = await setUp({
+    before: ({ path }) => path.endsWith("/matchhistories") && listed.promise,
+  });
+  await addPage(client, "1", 2, 0, [end("old", 1)]);
+  await expectFrame("view=matches", { view: { history: { missing: expect.stringContaining("loading") } } });
+  const query = "view=match&namespace=default&name=server-old&uid=uid-old/1";
+  await expectFrame(query, { view: { type: "loading" } });
+  listed.resolve();
+  await expectFrame(query, { view: { match: { matchId: "old" } } });
+});
+
 test.each(["NotFound", "Forbidden"] as const)(
   "works without the history and the metrics API, when listing them fails with %s",
   async (reason) => {
