@@ -45,5 +45,7 @@ test("tells of a stopped release without its output, of refused players, and of 
   await told(/^The cluster cannot be reached/);
   await cluster.start("--no-quick-start");
   await told(/^The cluster can be reached again/);
+  // A second process does not know when the first last posted, and Discord allows one message in two seconds.
+  await new Promise((resolve) => setTimeout(resolve, 2000));
   expect(await start([...words, "--test"]).ended).toMatchObject({ code: 0 });
 });
