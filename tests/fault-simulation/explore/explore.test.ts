@@ -22,7 +22,7 @@ test.for([3, 8])("players get good matches with the features of seed %i", expect
 
 test.for([1, 4, 6, 7])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
 
-test.for([1576826347, 731900047, 731900019, 731900070, 426326498, 526326010, 526326070, 826326061])(
+test.for([1576826347, 731900047, 731900019, 731900070, 426326498, 526326010, 526326070, 826326061, 926326051])(
   "seed %i breaks no rule",
   { tags: ["slow", "full"] },
   expectMatches,

@@ -347,6 +347,13 @@ const EXAMPLES: Record<string, Example> = {
     ],
     misses: [{ silentUntil: 20 }, { rejoined: "us-a" }, { takenAt: 15 }],
   },
+  "a cluster is still skipped for a while after its second outage": {
+    history: ({ hasRelapsed = true, since = 30, region = "eu" }) => [
+      [became("eu-a", "Ready", 1), outage(region, 5, 8), hasRelapsed && outage(region, 14, 18)],
+      called("allocate", since, since + 1, { via: "eu", error: "NoServerError", reason: "NO_SERVER" }),
+    ],
+    misses: [{ hasRelapsed: false }, { since: 50 }, { region: "us" }],
+  },
   "a call that gives up on a slow cluster is routed there again, and leaks a server": {
     history: ({ isRerouted = true, region = "eu" }) => [
       fault("slow-api", region, PROGRAMS, 19, 30),

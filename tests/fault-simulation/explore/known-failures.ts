@@ -48,6 +48,8 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
+/** How long an allocator skips a cluster that keeps relapsing. */
+const LONGEST_HOLD_MS = 30_000;
 const SPLIT = "all players of a match meet on one server";
 const REFUSED = "a returning player is not told that there is no server";
 
@@ -318,6 +320,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         callsThatTook(evidence, home).some(({ call, server }) => call === "allocate" && server !== entry.server)
       );
     },
+  },
+  {
+    name: "a cluster is still skipped for a while after its second outage",
+    rules: ["no request is refused while a server is Ready"],
+    features: ["regions"],
+    shows: ofCall(({ via, since, at }, _, { facts }) => {
+      const hasRelapsed = (server: string): boolean => {
+        const outages = facts.faults(["network", "allocator"], { server }, since - 2 * LONGEST_HOLD_MS, since);
+        return outages.length > 1 && outages.some(({ at, until = at }) => until >= since - LONGEST_HOLD_MS);
+      };
+      return via && facts.servers.filter((server) => facts.wasAvailable(server, since, at)).every(hasRelapsed);
+    }),
   },
   {
     name: "a call that gives up on a slow cluster is routed there again, and leaks a server",
