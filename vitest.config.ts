@@ -1,10 +1,16 @@
-import { defineConfig } from "vitest/config";
+import { defaultExclude, defineConfig } from "vitest/config";
+import { FAST_TIER, slowFiles } from "./tools/tests/tiers.ts";
 
 const IS_LINUX = process.platform === "linux";
 
 /** Their harness finds processes in /proc, so other systems leave them out. */
 const PROCESS_TESTS = ["tests/{system,game-table,clients,wire}/**"];
-const leftOut = IS_LINUX ? [] : PROCESS_TESTS;
+const leftOut = [
+  ...(IS_LINUX ? [] : PROCESS_TESTS),
+  ...(process.argv.includes(FAST_TIER) ? slowFiles(import.meta.dirname) : []),
+];
+
+const setupFiles = ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts", "tools/tests/compile-cache.ts"];
 
 export const nativeModules = {
   // Node loads the sources itself, because Vite's own modules make every call across files slower.
@@ -22,6 +28,8 @@ export default defineConfig({
     maxWorkers: 4,
     tags: [
       { name: "slow", description: "Left out of a plain `npm test`. See tests/README.md.", timeout: 120_000 },
+      { name: "extra", description: "Like `slow`, but with the ordinary time limit." },
+      { name: "main", description: "Keeps a feature's main path in `npm test`, although its file is tagged `extra`." },
       { name: "linux", description: "Skipped on other systems.", ...(!IS_LINUX && { skip: true }) },
       fullTag,
     ],
@@ -32,7 +40,8 @@ export default defineConfig({
           name: "unit",
           ...nativeModules,
           include: ["{src,examples,tools,benchmarks}/**/*.test.ts"],
-          setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
+          exclude: [...defaultExclude, ...leftOut],
+          setupFiles,
           // No module holds state, so test files may share a worker and load each module once.
           isolate: false,
           testTimeout: 20_000,
@@ -50,7 +59,7 @@ export default defineConfig({
           // Of configurations of their own: they need more than npm brings.
           exclude: ["tests/{kubernetes,conformance,package,platforms,wire}/**", ...leftOut],
           globalSetup: ["tests/process-harness/run-folder.ts"],
-          setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
+          setupFiles,
           testTimeout: 120_000,
           hookTimeout: 60_000,
         },

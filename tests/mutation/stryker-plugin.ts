@@ -31,7 +31,7 @@ class WarmVitestRunner {
       experimental: { viteModuleRunner: false, nodeLoader: false },
       include: ["tests/mutation/worker.ts"],
       setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
-      tags: [{ name: "slow", skip: true }, { name: "linux" }, { name: "full" }],
+      tags: [{ name: "slow", skip: true }, { name: "extra" }, { name: "main" }, { name: "linux" }, { name: "full" }],
       // The worker and Stryker apply their own time limits.
       testTimeout: 0,
       expect: { poll: { timeout: 15_000 } },

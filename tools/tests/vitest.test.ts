@@ -12,13 +12,23 @@ test("leaks", async () => {
 });
 test("fails", () => { throw new Error("wrong result"); });
 `;
+const FAILING_HOOK = `
+describe("a group", () => {
+  beforeAll(() => { throw new Error("no cluster"); });
+  test("never runs", () => {});
+});
+`;
 
-test("the summary lists and counts uncaught errors beside failed tests", { tags: "slow" }, () => {
+test("the summary lists and counts uncaught errors, failed hooks and failed imports beside failed tests", {
+  tags: "slow",
+}, () => {
   const root = mkdtempSync(join(tmpdir(), "stadion-summary-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const config = join(root, "vitest.config.mjs");
   writeFileSync(config, `export default ${JSON.stringify({ test: { root, globals: true } })};`);
   writeFileSync(join(root, "leaky.test.mjs"), TESTS);
+  writeFileSync(join(root, "hook.test.mjs"), FAILING_HOOK);
+  writeFileSync(join(root, "import.test.mjs"), 'throw new Error("cannot load");');
   const { status, stdout } = spawnSync(
     process.execPath,
     [join(import.meta.dirname, "../test.ts"), "--config", config],
@@ -31,6 +41,9 @@ test("the summary lists and counts uncaught errors beside failed tests", { tags:
   expect(summary).toContain("leaky.test.mjs: fails\nError: wrong result");
   for (const message of ["late exception", "late rejection"])
     expect(summary).toContain(`leaky.test.mjs: uncaught error during or after "leaks"\nError: ${message}`);
-  expect(summary).toMatch(/\n1 passed, 3 failed\n$/);
+  expect(summary).toContain("hook.test.mjs\nError: no cluster");
+  expect(summary).toContain("import.test.mjs\nError: cannot load");
+  expect(stdout).not.toContain("report.json");
+  expect(summary).toMatch(/\n1 passed, 5 failed\n$/);
   expect(status).toBe(1);
 });

@@ -3,50 +3,23 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-
-/** The parts of Vitest's JSON report that are used here. */
-interface Report {
-  readonly numPassedTests: number;
-  readonly testResults: readonly {
-    readonly name: string;
-    readonly status: string;
-    readonly message: string;
-    readonly assertionResults: readonly {
-      readonly fullName: string;
-      readonly status: string;
-      readonly tags: readonly string[];
-      readonly failureMessages: readonly string[];
-    }[];
-  }[];
-}
-
-/** The failed tests of a report, each with its file and message. A file that did not load counts as a failure. */
-function failures({ testResults }: Report): string[] {
-  return testResults.flatMap(({ name, status, message, assertionResults }) => {
-    const failed = assertionResults.filter((test) => test.status === "failed");
-    if (failed.length === 0) return status === "failed" ? [`${name}\n${message}`] : [];
-    return failed.map(({ fullName, failureMessages }) => `${name}: ${fullName}\n${failureMessages.join("\n")}`);
-  });
-}
-
-/** The arguments that select the two tiers of `npm test`. */
-export const FAST_TIER = "--tagsFilter=!slow";
-const SLOW_TIER = "--tagsFilter=slow";
+import type { Report } from "./report.ts";
+import { FAST_TIER, isInSlowTier, SLOW_TIER } from "./tiers.ts";
+import { describeOverBudget } from "./time-budget.ts";
 
 /** Vitest counts the other tier as skipped, which would hide the tests that lack a tool. */
-function reportSkipped({ testResults }: Report, args: readonly string[]): void {
-  const notRun = testResults.flatMap(({ assertionResults }) => assertionResults).filter((t) => t.status === "skipped");
-  const all = notRun.filter(({ tags }) => !(process.env.STADION_SMOKE && tags.includes("full")));
-  if (all.length < notRun.length && !args.includes(FAST_TIER))
-    console.log(`${notRun.length - all.length} left out of this smoke run`);
-  const slow = all.filter(({ tags }) => tags.includes("slow")).length;
-  let skipped = all.length;
-  if (args.includes(SLOW_TIER)) skipped = slow;
+function reportSkipped({ skipped }: Report, args: readonly string[]): void {
+  const all = skipped.filter((tags) => !(process.env.STADION_SMOKE && tags.includes("full")));
+  if (all.length < skipped.length && !args.includes(FAST_TIER))
+    console.log(`${skipped.length - all.length} left out of this smoke run`);
+  const slow = all.filter(isInSlowTier).length;
+  let count = all.length;
+  if (args.includes(SLOW_TIER)) count = slow;
   if (args.includes(FAST_TIER)) {
-    skipped -= slow;
-    console.log(`${slow} left for npm run test:slow`);
+    count -= slow;
+    console.log("The other tests run with npm run test:slow");
   }
-  if (skipped > 0) console.log(`${skipped} skipped`);
+  if (count > 0) console.log(`${count} skipped`);
 }
 
 export interface Totals {
@@ -71,7 +44,6 @@ export function runVitest(
 ): Totals {
   const folder = mkdtempSync(join(tmpdir(), "stadion-test-"));
   const report = join(folder, "report.json");
-  const uncaught = join(folder, "uncaught.json");
   const { status } = spawnSync(
     process.execPath,
     [
@@ -79,10 +51,8 @@ export function runVitest(
       "run",
       "--reporter=default",
       `--reporter=${fileURLToPath(import.meta.resolve("./progress.ts"))}`,
-      "--reporter=json",
-      `--outputFile.json=${report}`,
-      `--reporter=${fileURLToPath(import.meta.resolve("./uncaught-errors.ts"))}`,
-      `--outputFile.uncaught=${uncaught}`,
+      `--reporter=${fileURLToPath(import.meta.resolve("./report.ts"))}`,
+      `--outputFile.summary=${report}`,
       ...(process.env.STADION_SMOKE ? ["--tagsFilter=!full"] : []),
       ...args,
     ],
@@ -93,11 +63,13 @@ export function runVitest(
   let failed = 0;
   try {
     const results = JSON.parse(readFileSync(report, "utf8")) as Report;
-    const failureLines = [...failures(results), ...(JSON.parse(readFileSync(uncaught, "utf8")) as string[])];
-    if (failureLines.length > 0) console.log(`Failures:\n${failureLines.join("\n\n")}`);
-    passed = results.numPassedTests;
+    const { failures, files } = results;
+    const overBudget = args.includes(FAST_TIER) && describeOverBudget(files);
+    if (overBudget) console.log(overBudget);
+    if (failures.length > 0) console.log(`Failures:\n${failures.join("\n\n")}`);
+    passed = results.passed;
     // A run can also fail without either, for example if no file matches the filter.
-    failed = failureLines.length === 0 && status !== 0 ? 1 : failureLines.length;
+    failed = failures.length === 0 && status !== 0 ? 1 : failures.length;
     reportSkipped(results, args);
   } catch {
     failed = 1;
