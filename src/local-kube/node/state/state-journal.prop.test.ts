@@ -1,7 +1,7 @@
 /**
  * Random writes, disk failures, crashes and restarts on real files, against a model that knows only what callers were told.
  * Half of the cases follow the rule of Windows that an open file cannot be replaced.
- * `JOURNAL_RUNS=2000 npm test -- state-journal.prop` tries more cases.
+ * `STADION_CASES=50 npm test -- state-journal.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
@@ -12,13 +12,16 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { onTestFinished, test, vi } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
+import { cases } from "#tests/random-cases.ts";
 import { readJournal, StateJournal } from "./state-journal.ts";
 
-const RUNS = Number(process.env.JOURNAL_RUNS ?? 40);
+const RUNS = cases(40);
 const PARENT = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 const KEYS = ["a", "b", "c"];
+/** Far below the default, because every check reads the whole file. */
+const MAX_BYTES = 40_000;
 /** A write of this value starts a compaction. */
-const LARGE = "x".repeat(1_100_000);
+const LARGE = "x".repeat(MAX_BYTES * 1.05);
 
 /**
  * What the disk does with a call: all of it, or a fraction followed by an error or by the death of the process.
@@ -227,7 +230,7 @@ class Run {
     const rejected = this.#needsFault();
     this.#isClosed = false;
     this.#failuresAtOpen = this.#failures;
-    this.#calls = StateJournal.open(join(this.#folder, "state"), onDamaged).then(opened, (error) => {
+    this.#calls = StateJournal.open(join(this.#folder, "state"), onDamaged, MAX_BYTES).then(opened, (error) => {
       this.#isClosed = true;
       rejected(error);
     });
@@ -293,7 +296,7 @@ class Run {
 }
 
 test("no acknowledged change is lost, and the journal works again as soon as the disk does", {
-  timeout: 60_000 + RUNS * 500,
+  timeout: Math.max(20_000, RUNS * 500),
 }, async () => {
   const parent = mkdtempSync(join(PARENT, "stadion-journal-"));
   onTestFinished(() => rmSync(parent, { recursive: true }));

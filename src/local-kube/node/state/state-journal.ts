@@ -5,9 +5,6 @@ import { Rounds } from "../rounds.ts";
 /** Called when part of a file is corrupt. That part is skipped. */
 export type OnDamaged = (file: string, error: Error) => void;
 
-/** The journal is compacted when it exceeds this size and has doubled since the last compaction. */
-const LONG = 1024 * 1024;
-
 /**
  * An in-memory map backed by one file, with a JSON line per change: `["key", value]`, or `["key"]` for a deletion.
  * Appending a line costs a tenth as much as creating a file.
@@ -18,6 +15,7 @@ const LONG = 1024 * 1024;
 export class StateJournal {
   readonly #file: string;
   readonly #values: Map<string, JsonObject>;
+  readonly #maxBytes: number;
   /** Undefined after a compaction has failed on Windows. The next write opens the file again. */
   #handle: FileHandle | undefined;
   #size: number;
@@ -29,22 +27,24 @@ export class StateJournal {
   #waiting = "";
   readonly #writes = new Rounds(() => this.#write());
 
-  private constructor(file: string, values: Map<string, JsonObject>, { handle, size }: Written) {
+  private constructor(file: string, values: Map<string, JsonObject>, { handle, size }: Written, maxBytes: number) {
     this.#file = file;
+    this.#maxBytes = maxBytes;
     this.#values = values;
     this.#handle = handle;
     this.#size = size;
     this.#shortest = size;
   }
 
-  static async open(file: string, onDamaged: OnDamaged): Promise<StateJournal> {
+  /** The journal is compacted when it exceeds `maxBytes` and has doubled since the last compaction. */
+  static async open(file: string, onDamaged: OnDamaged, maxBytes: number = 1024 * 1024): Promise<StateJournal> {
     const { values, size } = await readJournal(file, onDamaged);
     try {
-      return new StateJournal(file, values, await writeCompacted(file, values));
+      return new StateJournal(file, values, await writeCompacted(file, values), maxBytes);
     } catch {
       // A full disk must not prevent access to the existing state.
       const handle = await open(file, "a", 0o600);
-      const journal = new StateJournal(file, values, { handle, size });
+      const journal = new StateJournal(file, values, { handle, size }, maxBytes);
       journal.#isCut = true;
       return journal;
     }
@@ -87,7 +87,7 @@ export class StateJournal {
     await this.#handle.appendFile(bytes);
     this.#isCut = false;
     this.#size += bytes.length;
-    if (this.#size <= Math.max(LONG, 2 * this.#shortest)) return;
+    if (this.#size <= Math.max(this.#maxBytes, 2 * this.#shortest)) return;
     // The write has already succeeded. If there is no space to compact, retry when the file has doubled in size.
     await this.#shorten().catch(() => {
       this.#shortest = this.#size;
