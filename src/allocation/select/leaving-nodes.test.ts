@@ -130,7 +130,10 @@ test.each([
   expect(served).toHaveBeenCalledWith("a");
 });
 
-test("a keyed request selects again if the node is interrupted while the key is written", async () => {
+test.each([
+  ["interrupted", (client: Client) => taint(client, "node-1", SPOT_TAINT)],
+  ["cordoned", (client: Client) => cordon(client, "node-1")],
+])("a keyed request selects again if the node is %s while the key is written", async (_, change) => {
   const release = Promise.withResolvers<void>();
   const slowKeys = (inner: Client): Client => ({
     ...inner,
@@ -139,7 +142,7 @@ test("a keyed request selects again if the node is interrupted while the key is 
   const { world, client, engine } = await open(defaultServers(), {}, slowKeys);
   const result = engine.allocate("default", requestOf({ idempotencyKey: "match-1" }));
   await world.settle();
-  await taint(client, "node-1", SPOT_TAINT);
+  await change(client);
   await world.settle();
   release.resolve();
   expect(nameOf(await world.until(result))).toBe("b");

@@ -108,6 +108,13 @@ describe("the probation", () => {
     });
   });
 
+  test("starts a reused server's uptime again after a match whose caller had left", async () => {
+    const { clock, tracker, observe } = open(playing());
+    await clock.advance(20_000);
+    tracker.noteEnd(endOf(playing(), "Abandoned"));
+    expect(observe(inState(playing(), "Ready"))).toMatchObject({ uptimes: [{ ms: 0 }], completed: 0 });
+  });
+
   test.each([
     [false, true],
     [true, false],

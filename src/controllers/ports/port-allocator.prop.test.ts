@@ -1,6 +1,6 @@
 /**
  * Invariant 1 after each step of random sequences, with late writes and a watch that lags and skips versions.
- * `PORT_RUNS=5000 npm test -- port-allocator.prop` tries more cases.
+ * `STADION_CASES=20 npm test -- port-allocator.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -10,10 +10,11 @@ import type { Node } from "#api/core/node.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases } from "#tests/random-cases.ts";
 import { PortAllocator } from "./port-allocator.ts";
 import { portRanges } from "./port-range.ts";
 
-const RUNS = Number(process.env.PORT_RUNS ?? 300);
+const RUNS = cases(300);
 const PORTS = [7000, 7001, 7002, 7003];
 
 const dynamic = { name: "play", portPolicy: "Dynamic", containerPort: 7654, protocol: "UDP" } as const;
@@ -224,5 +225,27 @@ test("no port is given to more servers than there are nodes, and none is lost", 
       run.checkFreePorts();
     }),
     { numRuns: RUNS },
+  );
+});
+
+test("a port that the previous leader wrote after this one's list is not given again", () => {
+  const [servers, nodes] = [new Cache<GameServer>(), new Cache<Node>()];
+  const ports = new PortAllocator(portRanges({ min: 7000, max: 7001 }), { namedRanges: true, random: () => 0 });
+  ports.follow({ gameServers: servers.informer, nodes: nodes.informer });
+  const server = (name: string, placed?: { hostPort: number }): GameServer => ({
+    apiVersion: "agones.dev/v1",
+    kind: "GameServer",
+    metadata: { namespace: "default", name, uid: name },
+    spec: {
+      ports: [{ name: "play", portPolicy: "Dynamic", containerPort: 7654, ...placed }],
+      template: { spec: { containers: [{ name: "game", image: "game" }] } },
+    },
+  });
+  servers.show([server("late")]);
+  servers.show([server("late", { hostPort: 7000 })]);
+  const given = ["a", "b"].map((name) => ports.allocate(server(name)));
+  assert.deepEqual(
+    given.filter(({ waitsForNode }) => !waitsForNode).map(({ gameServer }) => numbersOf(gameServer)),
+    [[7001]],
   );
 });
