@@ -1,4 +1,7 @@
-/** Failures before the first upload. tests/kubernetes/pods/registry.full.test.ts pushes with real builders. */
+/**
+ * Failures before the first upload. tests/kubernetes/pods/registry.full.test.ts pushes with real builders.
+ * @module-tag extra
+ */
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { createSocket } from "node:dgram";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { play, ready, sayTcp } from "./game.fixture.ts";
@@ -81,7 +82,7 @@ describe("a counter", () => {
     for (const [text, reply] of dialogue) expect([text, await say(text)]).toEqual([text, `${reply}\n`]);
   });
 
-  it("is written to the GameServer, and its commands also work over TCP", async () => {
+  it("is written to the GameServer, and its commands also work over TCP", { tags: "main" }, async () => {
     const { say, api, port } = await play(["--tcp"], {}, { status });
     expect(await say("GET_COUNTER_COUNT rooms")).toBe("COUNTER: 1\n");
     await say("INCREMENT_COUNTER rooms 2");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
@@ -85,7 +86,7 @@ describe("over UDP", () => {
     expect(replies).toBe(0);
   });
 
-  it("keeps its server healthy until UNHEALTHY", async () => {
+  it("keeps its server healthy until UNHEALTHY", { tags: "main" }, async () => {
     const { say, state, sdk, api } = await play(["--ready=false"]);
     api.write({ metadata: {}, status: { state: "Ready" } });
     expect(await say("UNHEALTHY")).toBe("ACK: UNHEALTHY\n");

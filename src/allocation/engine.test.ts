@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -23,7 +24,7 @@ import {
 import type { CallOptions } from "#tests/controller-harness/calls.ts";
 
 describe("allocation with competing writers", () => {
-  test("two engines allocate every server exactly once", async () => {
+  test("two engines allocate every server exactly once", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(...names(60).map((name) => serverOf(name)));
     const engines = [await world.engine(), await world.engine()];
@@ -35,7 +36,7 @@ describe("allocation with competing writers", () => {
     for (const result of results) expect(["Allocated", "UnAllocated", "Contention"]).toContain(result?.state);
   });
 
-  test("an engine that lost the race takes the next candidate", async () => {
+  test("an engine that lost the race takes the next candidate", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"), serverOf("b"));
     const engine = await world.engine(undefined, blind);
@@ -46,16 +47,20 @@ describe("allocation with competing writers", () => {
   test.each([
     ["taken", (world: AllocationWorld) => change(world, "a", { state: "Allocated" })],
     ["deleted", (world: AllocationWorld) => world.api.client.delete(GAMESERVERS, "default", "a")],
-  ])("the result is UnAllocated when the last matching server is %s during the request", async (_, interfere) => {
-    const world = await openAllocationWorld();
-    await world.make(serverOf("a"));
-    const engine = await world.engine(undefined, blind);
-    await interfere(world);
-    expect(nameOf(await engine.allocate("default", requestOf()))).toBe("UnAllocated");
-    expect(nameOf(await engine.allocate("elsewhere", requestOf()))).toBe("UnAllocated");
-  });
+  ])(
+    "the result is UnAllocated when the last matching server is %s during the request",
+    { tags: "main" },
+    async (_, interfere) => {
+      const world = await openAllocationWorld();
+      await world.make(serverOf("a"));
+      const engine = await world.engine(undefined, blind);
+      await interfere(world);
+      expect(nameOf(await engine.allocate("default", requestOf()))).toBe("UnAllocated");
+      expect(nameOf(await engine.allocate("elsewhere", requestOf()))).toBe("UnAllocated");
+    },
+  );
 
-  test("the result is Contention when every update of a matching server conflicts", async () => {
+  test("the result is Contention when every update of a matching server conflicts", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));
     const engine = await world.engine((client) =>
@@ -64,7 +69,7 @@ describe("allocation with competing writers", () => {
     expect(nameOf(await world.until(engine.allocate("default", requestOf())))).toBe("Contention");
   });
 
-  test("waits for liveness information, then skips a dead server in any state", async () => {
+  test("waits for liveness information, then skips a dead server in any state", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"), serverOf("b"));
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -81,7 +86,7 @@ describe("allocation with competing writers", () => {
     expect(nameOf(await engine.allocate("default", again))).toBe("b");
   });
 
-  test("a deleted server that is still cached is skipped", async () => {
+  test("a deleted server that is still cached is skipped", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"), serverOf("b"));
     const engine = await world.engine(undefined, blind);
@@ -107,7 +112,7 @@ describe("an Allocated server with spare capacity", () => {
   });
   const rooms = (capacity: bigint) => ({ counters: { rooms: { count: 0n, capacity } } });
 
-  test("serves all concurrent requests, and the Ready server stays unused", async () => {
+  test("serves all concurrent requests, and the Ready server stays unused", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("busy", { state: "Allocated", ...rooms(1_000_000n) }), serverOf("idle", rooms(10n)));
     const engine = await world.engine();
@@ -119,7 +124,7 @@ describe("an Allocated server with spare capacity", () => {
     expect(new Set(counts).size).toBe(50);
   });
 
-  test("serves all requests while its game and another engine keep updating it", async () => {
+  test("serves all requests while its game and another engine keep updating it", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("busy", { state: "Allocated", ...rooms(1_000_000n) }), serverOf("idle", rooms(10n)));
     const engines = [await world.engine(), await world.engine()];
@@ -136,7 +141,7 @@ describe("an Allocated server with spare capacity", () => {
     expect((await world.get("busy")).status?.counters?.rooms?.count).toBe(40n);
   });
 
-  test("is used until it is full, and then a Ready server is used", async () => {
+  test("is used until it is full, and then a Ready server is used", { tags: "main" }, async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("busy", { state: "Allocated", ...rooms(3n) }), serverOf("idle", rooms(10n)));
     const engine = await world.engine();

@@ -1,4 +1,7 @@
-/** Snapshots, from the commands that take them to the collector that deletes them. */
+/**
+ * Snapshots, from the commands that take them to the collector that deletes them.
+ * @module-tag extra
+ */
 import { spawnSync } from "node:child_process";
 import {
   closeSync,
@@ -59,7 +62,7 @@ const UDP = { protocol: "UDP" } as const;
 const edit = (from: string, to: string) =>
   writeFileSync("fleet.yaml", readFileSync("fleet.yaml", "utf8").replace(from, to));
 
-test("the program and its script run from the copy, however they are written", async () => {
+test("the program and its script run from the copy, however they are written", { tags: "main" }, async () => {
   const { release, mapping, home } = await setUp();
   for (const path of ["./game", "build/game", `${home}/build/game`]) {
     await release([path, `${home}/build-saves`, "/Game/Maps/A"]);

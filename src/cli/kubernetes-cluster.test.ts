@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -81,7 +82,7 @@ test("token copy reaches another context of the same kubeconfig, or another kube
   expect(await copy("--to-context asia")).toMatchObject({ code: 2, err: expect.stringContaining("asia") });
 });
 
-test("KUBECONFIG is used only with --context", async () => {
+test("KUBECONFIG is used only with --context", { tags: "main" }, async () => {
   vi.stubEnv("KUBECONFIG", (await openCluster()).kubeconfig);
   onTestFinished(() => void vi.unstubAllEnvs());
   expect((await startCommand("get namespaces").ended).code).toBe(3);

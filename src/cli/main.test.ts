@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -51,7 +52,7 @@ const COMMANDS = [
   ...["get", "watch", "apply", "delete", "scale", "wrap", "backup", "check", "restore"],
 ];
 
-test("--help lists exactly the expected commands", async () => {
+test("--help lists exactly the expected commands", { tags: "main" }, async () => {
   const listed = async (help: string) => {
     const names = [...(await typed(help)).out.matchAll(/^ {2}(\w[\w-]*) [[<]/gm)].map(([, name]) => name);
     return names.filter((name) => name !== "help");
@@ -66,19 +67,19 @@ test("--help lists exactly the expected commands", async () => {
   expect(all.toSorted()).toEqual(COMMANDS.toSorted());
 });
 
-test.each(COMMANDS)("%s --help shows its usage and an example", async (command) => {
+test.each(COMMANDS)("%s --help shows its usage and an example", { tags: "main" }, async (command) => {
   const { code, out } = await typed(`${command} --help`);
   expect(code).toBe(0);
   expect(out).toMatch(new RegExp(`^  .*stadion ${command} `, "m"));
 });
 
-test("sdk-server is a usage error when a cluster option precedes it", async () => {
+test("sdk-server is a usage error when a cluster option precedes it", { tags: "main" }, async () => {
   const { code, out, err } = await typed("--data-dir x sdk-server --local");
   expect({ code, out }).toEqual({ code: 2, out: "" });
   expect(err).toMatch(/^error: sdk-server must be the first argument, as in npx stadion sdk-server --local/);
 });
 
-test("a usage error points to the help in at most three lines", async () => {
+test("a usage error points to the help in at most three lines", { tags: "main" }, async () => {
   for (const command of ["frobnicate", "get", "get gs -o xml", "allocate a b c", "scale fleet x --replicas many"]) {
     const { code, out, err } = await typed(command);
     expect({ code, out }).toEqual({ code: 2, out: "" });

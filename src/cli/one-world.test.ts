@@ -1,4 +1,7 @@
-/** What the commands tell someone who hosts one world. */
+/**
+ * What the commands tell someone who hosts one world.
+ * @module-tag extra
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -41,7 +44,7 @@ async function setUp({ type = "Recreate", portPolicy = "Static" } = {}) {
 test.for([
   ["Recreate", 1],
   ["RollingUpdate", 0],
-] as const)("with %s, status prints each cause once, and suggests %i undo", async ([type, hints]) => {
+] as const)("with %s, status prints each cause once, and suggests %i undo", { tags: "main" }, async ([type, hints]) => {
   const { report } = await setUp({ type });
   const states: Fleet[] = [];
   for (const message of ["12:00:01 no map in /pods/4f-ab", "12:00:09 no map in /pods/cd-7e", "12:00:30 no licence"])

@@ -1,4 +1,7 @@
-/** How `run` releases a build that runs in its folder. */
+/**
+ * How `run` releases a build that runs in its folder.
+ * @module-tag extra
+ */
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -54,7 +57,7 @@ test("each change to the folder is released once, and its file is named", async 
   }
 });
 
-test("a hidden file, or the same script written again, restarts nothing", async () => {
+test("a hidden file, or the same script written again, restarts nothing", { tags: "main" }, async () => {
   const { write, release } = await setUp();
   await release();
   for (const path of [".git/index", "game.sh", "lib/.rules.sh.swp", ".cache/a", "game.new"]) write(path);
@@ -73,7 +76,7 @@ test("a change is found behind many other files, and together with a new size", 
   expect((await stored()).spec.replicas).toBe(2);
 });
 
-test("a fleet of one is told to stop its game first, but not in a later release", async () => {
+test("a fleet of one is told to stop its game first, but not in a later release", { tags: "main" }, async () => {
   const { write, release, stored } = await setUp();
   await release("");
   write("lib/rules.sh", "new");

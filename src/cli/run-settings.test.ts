@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -6,8 +7,11 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { listRevisions } from "#operations/rollout.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
 import { RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
+
+useEmptyFolder();
 
 const ALL_FLAGS = "--env A=1 --parameter MAP=harbor --reuse --protocol TCP --stop-target Game --ready-on-log up";
 
@@ -132,7 +136,9 @@ test("a fleet that began with Recreate can change its strategy again and again, 
   expect(await release("--strategy RollingUpdate")).toEqual(rolling("50%"));
 });
 
-test("--console sets stdin, and a release without the flag removes only what run has set", async () => {
+test("--console sets stdin, and a release without the flag removes only what run has set", {
+  tags: "main",
+}, async () => {
   const { release, set, stored } = await setUp();
   const stdinAfter = async (flags: string) => {
     expect((await release(flags)).code).toBe(0);

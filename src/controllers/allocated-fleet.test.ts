@@ -1,4 +1,7 @@
-/** How fleets and autoscalers respond to allocations, with all controllers running. */
+/**
+ * How fleets and autoscalers respond to allocations, with all controllers running.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -47,7 +50,9 @@ test("30 waiting requests on a fleet at zero are all served", async () => {
   expect(await sizeOf(world)).toBe(31);
 });
 
-test("waiting requests scale the first selector's fleet to its maximum, then the next selector's fleet", async () => {
+test("waiting requests scale the first selector's fleet to its maximum, then the next selector's fleet", {
+  tags: "main",
+}, async () => {
   const world = await withFleet(fleetOf("arena", 0));
   await autoscale(world, buffer(2));
   for (const fleetName of ["spare", "unrelated"]) {
@@ -59,7 +64,7 @@ test("waiting requests scale the first selector's fleet to its maximum, then the
   expect(await Promise.all(["arena", "spare", "unrelated"].map((name) => sizeOf(world, name)))).toEqual([2, 3, 0]);
 });
 
-test("10 waiting requests for one list slot each scale a fleet of 4-slot servers to 3", async () => {
+test("10 waiting requests for one list slot each scale a fleet of 4-slot servers to 3", { tags: "main" }, async () => {
   const { spec } = templateOf("1");
   const world = await withFleet(
     fleetOf("arena", 0, "1", { template: { spec: { ...spec, lists: { players: { capacity: 4n } } } } }),

@@ -1,4 +1,7 @@
-/** Fleets scaled by a FleetAutoscaler, with all controllers running. */
+/**
+ * Fleets scaled by a FleetAutoscaler, with all controllers running.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -40,7 +43,7 @@ const withCapacity = (kind: "counters" | "lists"): Fleet["spec"]["template"] => 
 };
 
 describe("a fleet with an autoscaler", () => {
-  test("follows only the older of two autoscalers, without flapping", async () => {
+  test("follows only the older of two autoscalers, without flapping", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 0));
     await autoscale(world, "first", buffer(2));
     await world.pass(3000);
@@ -74,7 +77,7 @@ describe("a fleet with an autoscaler", () => {
     );
   });
 
-  test("on list capacity keeps its size while an Allocated server is nearly full", async () => {
+  test("on list capacity keeps its size while an Allocated server is nearly full", { tags: "main" }, async () => {
     const template = templateOf("1");
     const spec = { ...template.spec, lists: { players: { capacity: 60n, values: [] } } };
     const world = await withFleet(fleetOf("arena", 3, "1", { template: { ...template, spec } }));

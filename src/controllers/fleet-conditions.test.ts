@@ -1,4 +1,7 @@
-/** The conditions of fleets and sets, and the events that they record when something is wrong. */
+/**
+ * The conditions of fleets and sets, and the events that they record when something is wrong.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -30,7 +33,7 @@ const refusing = (why: { text: string | undefined; tries: number }): NonNullable
 };
 
 describe("a fleet", () => {
-  test("reports in Available whether a server is Ready, and since when", async () => {
+  test("reports in Available whether a server is Ready, and since when", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 1));
     const first = await conditionOfFleet(world, "Available");
     expect(first).toMatchObject({
@@ -56,7 +59,7 @@ describe("a fleet", () => {
     expect(await conditionOfFleet(world, "Available")).toMatchObject({ status: "False", reason: "NoServersWanted" });
   });
 
-  test("reports Scaling, UpToDate and RollingOut in Progressing", async () => {
+  test("reports Scaling, UpToDate and RollingOut in Progressing", { tags: "main" }, async () => {
     const world = await withFleet(undefined);
     world.nodes.gamesBecomeReady = false;
     await world.api.client.create(FLEETS, fleetOf("arena", 2));
@@ -72,7 +75,9 @@ describe("a fleet", () => {
     expect(await conditionOfFleet(world, "RolloutBlocked")).toMatchObject({ status: "False", reason: "NotBlocked" });
   });
 
-  test("whose new servers do not become Ready keeps the old ones, and reports why in a condition and one event", async () => {
+  test("whose new servers do not become Ready keeps the old ones, and reports why in a condition and one event", {
+    tags: "main",
+  }, async () => {
     const world = await withFleet(fleetOf("arena", 4));
     world.nodes.gamesBecomeReady = false;
     await update(world, "2");

@@ -1,4 +1,7 @@
-/** Fleet behaviour while its template, replicas and matches change, with the real controllers. */
+/**
+ * Fleet behaviour while its template, replicas and matches change, with the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -26,7 +29,9 @@ const end = async (world: World, server: GameServer | undefined): Promise<void> 
 };
 
 describe("a rolling update", () => {
-  test("keeps matches through a scale-down below their count, and refills after a scale-up", async () => {
+  test("keeps matches through a scale-down below their count, and refills after a scale-up", {
+    tags: "main",
+  }, async () => {
     const world = await withFleet(fleetOf("arena", 5));
     await allocate(world, 1);
     await update(world, "2");
@@ -90,7 +95,7 @@ describe("a rolling update", () => {
     expect(await world.sets()).toHaveLength(1);
   });
 
-  test("that also changes replicas stays within the new replicas plus maxSurge", async () => {
+  test("that also changes replicas stays within the new replicas plus maxSurge", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 4, "1", steps(1, 1)));
     await world.changeFleet("arena", (fleet) => ({
       ...fleet,

@@ -1,4 +1,7 @@
-/** Fleets whose games start on allocation, with the real controllers and without SDK servers. */
+/**
+ * Fleets whose games start on allocation, with the real controllers and without SDK servers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -62,7 +65,7 @@ test.each([
   expect(reasons()).toEqual([reason]);
 });
 
-test("maxLoadSeconds spares a game that has loaded", async () => {
+test("maxLoadSeconds spares a game that has loaded", { tags: "main" }, async () => {
   const { traffic, allocate, load, reasons } = await open({ launch: { when: "Allocated", maxLoadSeconds: 10 } });
   await allocate();
   await traffic.idle(8000);
@@ -71,6 +74,6 @@ test("maxLoadSeconds spares a game that has loaded", async () => {
   expect(reasons()).toEqual([]);
 });
 
-test("maxLoadSeconds is refused for a game that starts with its Pod", async () => {
+test("maxLoadSeconds is refused for a game that starts with its Pod", { tags: "main" }, async () => {
   await expect(open({ launch: { maxLoadSeconds: 10 } })).rejects.toThrow("launch.maxLoadSeconds");
 });

@@ -1,4 +1,7 @@
-/** The recipe in `examples/kubernetes/owned-first.yaml`, with all controllers running. */
+/**
+ * The recipe in `examples/kubernetes/owned-first.yaml`, with all controllers running.
+ * @module-tag extra
+ */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { parseAllDocuments } from "yaml";
@@ -50,7 +53,7 @@ async function serversOf(world: World, fleet: string) {
   return items.filter(({ metadata }) => metadata.labels?.["agones.dev/fleet"] === fleet);
 }
 
-test("matches go to the cloud once the owned machines are full", async () => {
+test("matches go to the cloud once the owned machines are full", { tags: "main" }, async () => {
   const world = await applyRecipe();
   for (const pool of ["owned", "owned", "cloud"]) {
     expect(await startMatches(world, 2)).toEqual([pool, pool]);

@@ -1,4 +1,7 @@
-/** Releases, scale-downs and drains of Ready servers on which the wrapper counts players, under the real controllers. */
+/**
+ * Releases, scale-downs and drains of Ready servers on which the wrapper counts players, under the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -36,7 +39,7 @@ async function occupied(replicas: number, spec: Partial<Fleet["spec"]> = {}) {
 }
 
 describe("a release", () => {
-  test("replaces the server at once, and stops it when it is empty", async () => {
+  test("replaces the server at once, and stops it when it is empty", { tags: "main" }, async () => {
     const { world, serversAfter, count, fleet } = await occupied(2);
     await update(world, "2");
     expect(await serversAfter(60)).toEqual(["played waits", "v2 Ready", "v2 Ready"]);

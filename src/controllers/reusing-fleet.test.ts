@@ -1,4 +1,7 @@
-/** Fleets with reuse under traffic, with the real controllers. */
+/**
+ * Fleets with reuse under traffic, with the real controllers.
+ * @module-tag extra
+ */
 
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -64,7 +67,7 @@ test.each([false, true])(
   },
 );
 
-test("minReadySeconds starts again with each run, however quick the restart", async () => {
+test("minReadySeconds starts again with each run, however quick the restart", { tags: "main" }, async () => {
   const spec = { template, minReadySeconds: 15 };
   const { world, traffic } = await fixed(1, { spec });
   await traffic.release("good2");
@@ -115,7 +118,7 @@ test.each([true, false])(
   },
 );
 
-test("a game that is as slow in a new Pod is still reused", async () => {
+test("a game that is as slow in a new Pod is still reused", { tags: "main" }, async () => {
   const { world, traffic } = await autoscaled(1, { startMs: 90_000, turnMs: 3000, spec: { template } });
   await traffic.idle(15_000);
   const before = namesOf(await world.servers());

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -54,6 +55,7 @@ const lagging =
 describe("API requests", () => {
   test.each([0, 5, 50])(
     "for one server are the minimum that its states need, with caches that lag by %i ms",
+    { tags: "main" },
     async (ms) => {
       const calls: string[] = [];
       const world = await withFleet(undefined, {
@@ -103,7 +105,7 @@ describe("API requests", () => {
 });
 
 describe("a fleet with matches in progress", () => {
-  test("scaled to zero after an update loses all Ready servers and keeps the match", async () => {
+  test("scaled to zero after an update loses all Ready servers and keeps the match", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 3));
     await world.allocate("arena");
     await update(world, "2");
@@ -128,7 +130,7 @@ describe("a fleet with matches in progress", () => {
     expect([inState(servers, "Allocated").length, inState(servers, "Ready").length]).toEqual([4, 6]);
   });
 
-  test("finishes its update while matches run on both versions", async () => {
+  test("finishes its update while matches run on both versions", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 10));
     for (let each = 0; each < 3; each++) await world.allocate("arena");
     await update(world, "2");
@@ -151,7 +153,7 @@ describe("a fleet with matches in progress", () => {
     expect(old?.status?.allocatedReplicas).toBe(1);
   });
 
-  test("keeps and counts a Reserved server when it is scaled to zero", async () => {
+  test("keeps and counts a Reserved server when it is scaled to zero", { tags: "main" }, async () => {
     const world = await withFleet(fleetOf("arena", 2));
     const [server] = await world.servers();
     if (server) await world.nodes.setState(server, "Reserved");

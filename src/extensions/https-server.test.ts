@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import { request } from "node:https";
@@ -125,14 +126,16 @@ const GROUP = "/apis/allocation.agones.dev/v1";
 const ALLOCATE = { method: "POST", path: `${GROUP}/namespaces/games/gameserverallocations` };
 const PROXIED_USER = { "x-remote-user": "ann", "x-remote-group": ["dev", "ops"] };
 
-test("new connections get the renewed certificate", async () => {
+test("new connections get the renewed certificate", { tags: "main" }, async () => {
   const { port, renew } = await serve();
   expect((await ask(port)).server).toBe("first");
   renew(second);
   expect((await ask(port)).server).toBe("second");
 });
 
-test("a front proxy CA bundle that is too large for a handshake does not stop admission", async () => {
+test("a front proxy CA bundle that is too large for a handshake does not stop admission", {
+  tags: "main",
+}, async () => {
   const huge = await createAuthority({ commonName: "x".repeat(70_000), clock });
   const { port } = await serve(published({ "requestheader-client-ca-file": proxies.certificate + huge.certificate }));
   expect((await ask(port, { method: "POST", path: "/validate" })).status).toBe(200);
@@ -170,7 +173,9 @@ test("reviews, health and discovery need no client certificate", async () => {
     expect((await ask(port, { method, path })).status).toBe(200);
 });
 
-test("the API server's certificate gives access to the aggregated API as the proxied user", async () => {
+test("the API server's certificate gives access to the aggregated API as the proxied user", {
+  tags: "main",
+}, async () => {
   const { port, seen } = await serve();
   expect((await ask(port, { ...ALLOCATE, as: proxy, headers: PROXIED_USER })).status).toBe(200);
   expect(seen.at(-1)?.user).toEqual({ username: "ann", groups: ["dev", "ops"] });
@@ -189,7 +194,7 @@ test("the aggregated API returns 401 without a trusted certificate, an allowed n
   expect(seen).toEqual([]);
 });
 
-test("the aggregated API rejects all clients until the front proxy's CA is known", async () => {
+test("the aggregated API rejects all clients until the front proxy's CA is known", { tags: "main" }, async () => {
   const { port } = await serve(published({}));
   expect((await ask(port, { ...ALLOCATE, as: proxy, headers: PROXIED_USER })).status).toBe(401);
   expect((await ask(port, { method: "POST", path: "/validate" })).status).toBe(200);

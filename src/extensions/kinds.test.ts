@@ -1,4 +1,7 @@
-/** Runs the contract cases against the embedded API server with Stadion's definitions and admission. */
+/**
+ * Runs the contract cases against the embedded API server with Stadion's definitions and admission.
+ * @module-tag extra
+ */
 
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
@@ -78,11 +81,11 @@ test.each(titled(manifests))("%s is accepted with 201", async (_name, { path, ma
 });
 
 describe("contract cases that need no API server", () => {
-  test.each(titled(updates.gateTexts))("%s", (_name, { text, error }) => {
+  test.each(titled(updates.gateTexts))("%s", { tags: "main" }, (_name, { text, error }) => {
     expect(() => parseFeatureGates(text)).toThrow(error);
   });
 
-  test.each(titled(updates.selectors))("%s", (_name, { gates, faults }) => {
+  test.each(titled(updates.selectors))("%s", { tags: "main" }, (_name, { gates, faults }) => {
     const all = featureGates(gates);
     const request = GAMESERVERALLOCATIONS.decode({
       metadata: {},
@@ -102,7 +105,7 @@ describe("a schedule that has ended", () => {
     spec: { fleetName: "duel", policy: { type: "Schedule", schedule: { between, policy } } },
   });
 
-  test("can still be updated, but its end cannot move to another past time", async () => {
+  test("can still be updated, but its end cannot move to another past time", { tags: "main" }, async () => {
     const clock = new FakeClock();
     const server = await startServer({}, clock);
     await server.make(fas, scheduled({ end: "2030-01-02T01:00:00+01:00" }));

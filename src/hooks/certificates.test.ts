@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { X509Certificate } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
 import { SECRETS } from "#api/core/resources.ts";
@@ -27,7 +28,7 @@ async function setUp(secrets: Record<string, Record<string, string>> = {}) {
 
 const parse = (base64 = "") => new X509Certificate(atob(base64));
 
-test("the allocator's certificate is reissued only when its hosts change", async () => {
+test("the allocator's certificate is reissued only when its hosts change", { tags: "main" }, async () => {
   const { context, read } = await setUp();
   await ensureAllocatorCertificate(context, ["a.example"]);
   const first = await read("allocator-tls");
@@ -40,7 +41,7 @@ test("the allocator's certificate is reissued only when its hosts change", async
   expect(certificate.verify(parse((await read("allocator-tls-ca"))["tls-ca.crt"]).publicKey)).toBe(true);
 });
 
-test("existing certificates that the hook did not create are kept", async () => {
+test("existing certificates that the hook did not create are kept", { tags: "main" }, async () => {
   const theirs = btoa("theirs");
   const { context, read } = await setUp({ "allocator-tls": { "tls.crt": theirs }, webhook: { "server.crt": theirs } });
   await ensureAllocatorCertificate(context, ["a.example"]);
@@ -77,14 +78,18 @@ test.each([
   ["2018-02-14", true],
   ["2021-06-30", true],
   ["2025-01-01", false],
-])("a renewal replaces a certificate from %s with the name of Agones' bundled one: %s", async (date, isReplaced) => {
-  const subject = { commonName: "agones-controller-service.agones-system.svc" };
-  const issuedAt = Date.parse(`${date}T12:00Z`);
-  const certificate = btoa((await createCertificate({ profile: "standalone", subject, issuedAt })).certificate);
-  const { context, read } = await setUp({ webhook: { "server.crt": certificate } });
-  for (const step of ["prepare", "switch"] as const) await ensureWebhookCertificate(context, "webhook", step);
-  expect((await read("webhook"))["server.crt"] !== certificate).toBe(isReplaced);
-});
+])(
+  "a renewal replaces a certificate from %s with the name of Agones' bundled one: %s",
+  { tags: "main" },
+  async (date, isReplaced) => {
+    const subject = { commonName: "agones-controller-service.agones-system.svc" };
+    const issuedAt = Date.parse(`${date}T12:00Z`);
+    const certificate = btoa((await createCertificate({ profile: "standalone", subject, issuedAt })).certificate);
+    const { context, read } = await setUp({ webhook: { "server.crt": certificate } });
+    for (const step of ["prepare", "switch"] as const) await ensureWebhookCertificate(context, "webhook", step);
+    expect((await read("webhook"))["server.crt"] !== certificate).toBe(isReplaced);
+  },
+);
 
 test("a client certificate is trusted alongside the existing CAs", async () => {
   const { context, read } = await setUp({ "allocator-client-ca": { "studio.crt": btoa("studio") } });
@@ -132,7 +137,7 @@ test("a renewal step can be repeated, skipped or abandoned", async () => {
   expect(renewed.secrets.flatMap(Object.values).filter((value) => old.has(value))).toEqual([]);
 });
 
-test("the APIService gets its CA bundle although the optional webhook is missing", async () => {
+test("the APIService gets its CA bundle although the optional webhook is missing", { tags: "main" }, async () => {
   const { context } = await setUp({ webhook: { "server.crt": btoa("theirs") } });
   const patched: string[] = [];
   const patch = async (_type: unknown, _namespace: string, name: string) => {

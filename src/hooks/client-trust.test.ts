@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -80,7 +81,7 @@ test.each(["next.issuer.crt", "next.tls.crt", "previous.crt"])(
   },
 );
 
-test("a renewal replaces a bad issuer", async () => {
+test("a renewal replaces a bad issuer", { tags: "main" }, async () => {
   const { store, runJob, counts } = await setUp();
   await store(HOSTILE, KEY, "issuer.crt", "text");
   for (const step of ["prepare", "switch", "none"] as const) {
@@ -97,7 +98,7 @@ test("a bundle that an earlier release copied is removed", async () => {
   expect(await counts()).toEqual([0, 1]);
 });
 
-test("a namespace gets no more than its share of the Secret", () => {
+test("a namespace gets no more than its share of the Secret", { tags: "main" }, () => {
   const warn = vi.fn();
   const share = namespaceShare({ "studio.crt": btoa("x".repeat(400_000)) }, 400);
   const data = { "issuer.crt": btoa(ca), "previous.crt": btoa(ca.repeat(3)) };

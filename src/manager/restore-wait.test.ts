@@ -1,4 +1,7 @@
-/** The controllers and an allocator around an etcd restore, of which only the jump in revisions is simulated. */
+/**
+ * The controllers and an allocator around an etcd restore, of which only the jump in revisions is simulated.
+ * @module-tag extra
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { MAX_PAUSE_MS } from "#allocation/admit/restore-pause.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
@@ -107,7 +110,9 @@ async function open(renewedAgoMs: number | null = 0) {
   };
 }
 
-test("controllers that start after a restore write nothing until the SDK servers have had their time", async () => {
+test("controllers that start after a restore write nothing until the SDK servers have had their time", {
+  tags: "main",
+}, async () => {
   const { clock, store, restore, startControllers } = await open();
   restore();
   startControllers();
@@ -117,7 +122,7 @@ test("controllers that start after a restore write nothing until the SDK servers
   expect(store.writes).toContain(GAMESERVERS.plural);
 });
 
-test("controllers act on what the SDK servers wrote during the wait", async () => {
+test("controllers act on what the SDK servers wrote during the wait", { tags: "main" }, async () => {
   const { world, clock, restore, startControllers } = await open();
   await change(world, "a", { state: "Shutdown" });
   restore();
@@ -128,21 +133,25 @@ test("controllers act on what the SDK servers wrote during the wait", async () =
   expect((await world.get("a")).metadata.deletionTimestamp).toBeUndefined();
 });
 
-test.each(["before", "after"])("an allocator that starts %s a restore waits for the controller", async (start) => {
-  const { world, clock, restore, startAllocator, startControllers } = await open();
-  if (start === "after") restore();
-  const allocate = await startAllocator();
-  if (start === "before") restore();
-  await clock.advance(1000);
-  startControllers();
-  for (let waited = 0; waited <= SDK_SERVERS_WAIT_MS; waited += 5000) {
-    expect(await world.until(allocate())).toBe("UNAVAILABLE");
-    await clock.advance(4900);
-  }
-  await clock.advance(5000);
-  await world.make(serverOf("b"));
-  expect(await world.until(allocate())).not.toBe("UNAVAILABLE");
-});
+test.each(["before", "after"])(
+  "an allocator that starts %s a restore waits for the controller",
+  { tags: "main" },
+  async (start) => {
+    const { world, clock, restore, startAllocator, startControllers } = await open();
+    if (start === "after") restore();
+    const allocate = await startAllocator();
+    if (start === "before") restore();
+    await clock.advance(1000);
+    startControllers();
+    for (let waited = 0; waited <= SDK_SERVERS_WAIT_MS; waited += 5000) {
+      expect(await world.until(allocate())).toBe("UNAVAILABLE");
+      await clock.advance(4900);
+    }
+    await clock.advance(5000);
+    await world.make(serverOf("b"));
+    expect(await world.until(allocate())).not.toBe("UNAVAILABLE");
+  },
+);
 
 test("matches are neither read nor ended while a restored server may show an earlier one", async () => {
   const { world, clock, restore, startAllocator, startMatchService } = await open();
@@ -159,7 +168,7 @@ test("matches are neither read nor ended while a restored server may show an ear
   expect(await world.until(call("getMatch", { matchId: "m-1" }))).toMatchObject({ state: "Running" });
 });
 
-test("without a controller, allocation resumes after a limit", async () => {
+test("without a controller, allocation resumes after a limit", { tags: "main" }, async () => {
   const { world, clock, restore, startAllocator } = await open();
   restore();
   const allocate = await startAllocator();

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -37,7 +38,7 @@ function run(scaler: FleetAutoscaler, values: readonly (number | undefined)[], s
 const within = (low: number, high: number) => (value: number) => value >= low && value <= high;
 
 describe("a simulation", () => {
-  test("of a fleet at maxReplicas misses the share of requests that Erlang B predicts", () => {
+  test("of a fleet at maxReplicas misses the share of requests that Erlang B predicts", { tags: "main" }, () => {
     // 100 servers, each taken for 630 s, and a load of 105: the formula gives 10.5%.
     const result = run(autoscaler(buffer(100, 100)), steady(1000, 72));
     expect(result.missPercent).toSatisfy(within(9.7, 11.3));
@@ -59,7 +60,7 @@ describe("a simulation", () => {
     expect(newPods / requests).toSatisfy(within(low, high));
   });
 
-  test("keeps the number of servers in use at the trace's players divided by playersPerMatch", () => {
+  test("keeps the number of servers in use at the trace's players divided by playersPerMatch", { tags: "main" }, () => {
     const { series, missed } = run(autoscaler(buffer(200)), [2000, 2000, 20_000, 20_000, 2000]);
     const inUseAt = (hour: number) => series.findLast(({ time }) => time <= START + hour * HOUR)?.inUse;
     expect(missed).toBe(0);
@@ -68,7 +69,7 @@ describe("a simulation", () => {
     expect(inUseAt(3.5)).toSatisfy(within(1000, 1200));
   });
 
-  test("of an allocations trace generates the requests of every sample, and skips gaps", () => {
+  test("of an allocations trace generates the requests of every sample, and skips gaps", { tags: "main" }, () => {
     const result = run(autoscaler(buffer(200)), [3000, 6000, undefined, undefined, 3000, 3000], {
       unit: "allocations",
     });
@@ -138,7 +139,7 @@ describe("a simulation", () => {
       { type: "List", list: { key: "players", bufferSize: 1, maxCapacity: 9n } },
       /list "players" is unknown; add Fleet arena/,
     ],
-  ])("refuses %o", (policy, message) => {
+  ])("refuses %o", { tags: "main" }, (policy, message) => {
     expect(() => run(autoscaler(policy), steady(1, 1))).toThrow(message);
   });
 

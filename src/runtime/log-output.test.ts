@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
@@ -41,13 +42,17 @@ async function logToFile(ending: string): Promise<number[]> {
   return parse(readFileSync(join(folder, "log"), "utf8")).map(({ n }) => n);
 }
 
-test("a file gets every line in order", async () => {
+test("a file gets every line in order", { tags: "main" }, async () => {
   expect(await logToFile(EXIT)).toEqual(range(500));
 });
 
-test.each(["throw new Error('crash');", "process.exit(1);"])("a file gets every line after %s", async (ending) => {
-  expect((await logToFile(ending)).sort((a, b) => a - b)).toEqual(range(500));
-});
+test.each(["throw new Error('crash');", "process.exit(1);"])(
+  "a file gets every line after %s",
+  { tags: "main" },
+  async (ending) => {
+    expect((await logToFile(ending)).sort((a, b) => a - b)).toEqual(range(500));
+  },
+);
 
 test("a pipe that is read late gets the buffered lines and the number of dropped lines", async () => {
   const { stdout, logged } = startLogging(5000, EXIT);

@@ -1,8 +1,9 @@
-/** A failure prints its shortest scenario. Try more scenarios with `RULES_RUNS=…`, and others with `STADION_SEED=…`. */
+/** A failure prints its shortest scenario. Try more scenarios with `STADION_CASES=…`, and others with `STADION_SEED=…`. */
 import * as fc from "fast-check";
 import { test } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { RULES_TRIAL } from "./testing/sdk-rules-scenario.ts";
 
 const { invariant, property, runs } = RULES_TRIAL;
 
-test(invariant, { timeout: 60_000 }, () => fc.assert(property, { numRuns: Number(process.env.RULES_RUNS ?? runs) }));
+test(invariant, { timeout: 60_000 }, () => fc.assert(property, { numRuns: cases(runs) }));

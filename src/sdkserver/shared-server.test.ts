@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { createServer, connect as dialTo } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -32,7 +33,7 @@ const noError = (error: unknown) => expect.unreachable(String(error));
 const watchOf = (sdk: unknown) => (sdk as { streams: [NodeJS.ReadableStream & { cancel(): void }] }).streams[0];
 
 describe("the published Node client", () => {
-  it("changes states, sets metadata and reserves", async () => {
+  it("changes states, sets metadata and reserves", { tags: "main" }, async () => {
     const { api, server, state } = await serve();
     const sdk = await connect(server);
     await sdk.ready();
@@ -50,7 +51,7 @@ describe("the published Node client", () => {
     await expect.poll(state).toBe("Shutdown");
   });
 
-  it("reads the server and watches every change", async () => {
+  it("reads the server and watches every change", { tags: "main" }, async () => {
     const { api, server } = await serve();
     const sdk = await connect(server);
     api.write({ status: { state: "Ready", address: "127.0.0.1", ports: [{ name: "default", port: 7777 }] } });
@@ -155,7 +156,7 @@ describe("REST", () => {
 });
 
 describe("an SDK server", () => {
-  it("reports and saves its ports, and binds them again after a restart", async () => {
+  it("reports and saves its ports, and binds them again after a restart", { tags: "main" }, async () => {
     const { server, saves } = await serve();
     const grpcPort = Number(server.environment.AGONES_SDK_GRPC_PORT);
     const httpPort = Number(server.environment.AGONES_SDK_HTTP_PORT);
@@ -167,7 +168,9 @@ describe("an SDK server", () => {
     await expect.poll(again.state).toBe("RequestReady");
   });
 
-  it("saves a higher serial before its first write after a restart, so that write marks stay unique", async () => {
+  it("saves a higher serial before its first write after a restart, so that write marks stay unique", {
+    tags: "main",
+  }, async () => {
     const { server, saves } = await serve();
     await server.stop();
     const again = await serve({ saved: saves[0] });

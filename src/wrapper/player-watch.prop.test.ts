@@ -1,6 +1,7 @@
 /** Random answers, joins, outages and pauses. The judge knows only what happened to the game and its server. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { BROKEN, SILENT, WatchedGame } from "./testing/watched-game.ts";
 
 const step = fc.record({
@@ -58,5 +59,5 @@ test("a match ends only when it has been empty, and a game fails only when it ha
       expect(game.endedAt).toBeDefined();
     },
   );
-  await fc.assert(run, { numRuns: Number(process.env.PLAYER_RUNS ?? 100) });
+  await fc.assert(run, { numRuns: cases(100) });
 });

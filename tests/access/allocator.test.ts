@@ -1,4 +1,7 @@
-/** Every caller of the table against every call of the allocator: directly, through the processor and through another cluster. */
+/**
+ * Every caller of the table against every call of the allocator: directly, through the processor and through another cluster.
+ * @module-tag slow
+ */
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Plays incidents with the real client, and compares the headline of `stadion status` with what happened. Try others with `STADION_SEED=…`. */
+/**
+ * Plays incidents with the real client, and compares the headline of `stadion status` with what happened. Try others with `STADION_SEED=…`.
+ * @module-tag slow
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";

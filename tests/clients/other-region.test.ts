@@ -1,4 +1,7 @@
-/** A repeat names another region than its match's, and the lookup of its ID misses the match. */
+/**
+ * A repeat names another region than its match's, and the lookup of its ID misses the match.
+ * @module-tag slow
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
 import { aborted } from "#runtime/runnable.ts";

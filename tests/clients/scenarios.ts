@@ -26,6 +26,7 @@ export type Scenarios = Readonly<Record<string, (open: (options: ClientOptions) 
 /**
  * The slow scenarios outlast a timer in the client, or fail over between clusters. They get `slowTags`.
  * With `serve`, the others run the client in this process, where a busy machine cannot make its requests time out.
+ * All but the basic calls then get `slowTags` too, which keeps `npm test` short.
  */
 export function testClient(build: () => Promise<Command>, slowTags: readonly string[] = [], serve?: Serve): void {
   let command: Command;
@@ -42,25 +43,29 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     onTestFinished(async () => void (await client.close()));
     return client;
   };
-  const fast = {
-    ...REQUESTS,
-    ...MATCHES,
-    ...MATCH_CALLS,
-    ...JOINS,
-    ...PAGES,
-    ...ENDS,
-    ...LOADS,
-    ...REPLACEMENTS,
-    ...WORLDS,
-    ...FAILURES,
-    ...CREDENTIALS,
-    ...CALLS,
+  const testQuick = (scenarios: Scenarios, tags: readonly string[]): void => {
+    for (const [name, scenario] of Object.entries(scenarios))
+      test(name, { tags: [...tags] }, () => {
+        if (nearby) countOnlyRunningTime();
+        return scenario(openIn(nearby ?? driver));
+      });
   };
-  for (const [name, scenario] of Object.entries(fast))
-    test(name, () => {
-      if (nearby) countOnlyRunningTime();
-      return scenario(openIn(nearby ?? driver));
-    });
+  testQuick({ ...REQUESTS, ...MATCH_CALLS }, []);
+  testQuick(
+    {
+      ...MATCHES,
+      ...JOINS,
+      ...PAGES,
+      ...ENDS,
+      ...LOADS,
+      ...REPLACEMENTS,
+      ...WORLDS,
+      ...FAILURES,
+      ...CREDENTIALS,
+      ...CALLS,
+    },
+    serve ? slowTags : [],
+  );
   for (const [name, scenario] of Object.entries({
     ...SLOW_REQUESTS,
     ...SLOW_MATCH_CALLS,

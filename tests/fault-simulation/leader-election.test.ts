@@ -1,6 +1,6 @@
 /**
  * Several candidates, wired as the controller program is, under slow, lost and late requests, pauses, restarts and clocks that
- * disagree. The judge sees only requests and responses. `ELECTION_RUNS=2000 npm test -- fault-simulation/leader-election` tries more cases.
+ * disagree. The judge sees only requests and responses. `STADION_CASES=120 npm test -- fault-simulation/leader-election` tries more cases.
  */
 import { expect, test } from "vitest";
 import type { Lease } from "#api/core/resources.ts";
@@ -15,10 +15,11 @@ import type { HttpTransport } from "#kube/transport/transport-http.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
+import { cases } from "#tests/random-cases.ts";
 import { apiTransports } from "../../src/bin/wiring/kubernetes-surface.ts";
 import { Process, Timeline } from "./timeline.ts";
 
-const RUNS = Number(process.env.ELECTION_RUNS ?? 16);
+const RUNS = cases(16);
 const FIRST_SEED = Number(process.env.STADION_SEED || 1);
 
 /** The documented times. */

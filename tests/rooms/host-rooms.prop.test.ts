@@ -5,6 +5,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { heldValues, seatHolds } from "#rules/match/seats.ts";
+import { cases } from "#tests/random-cases.ts";
 import { RoomRefusedError } from "../../sdks/node/src/rooms.ts";
 import { CLOSING, RoomsRig, UNUSED_MS, WAIT_MS } from "./rig.ts";
 
@@ -238,6 +239,6 @@ test.for([
     await run.finish();
     expect(run.broken).toEqual([]);
   });
-  await fc.assert(property, { numRuns: Number(process.env.ROOMS_RUNS ?? 200) });
+  await fc.assert(property, { numRuns: cases(200) });
   for (const count of Object.values(totals)) expect(count).toBeGreaterThan(10);
 });

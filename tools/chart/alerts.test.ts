@@ -1,4 +1,7 @@
-/** The chart's alerts, evaluated by Prometheus' own rule tester. */
+/**
+ * The chart's alerts, evaluated by Prometheus' own rule tester.
+ * @module-tag extra
+ */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { hash } from "node:crypto";
 import {
   existsSync,
@@ -24,11 +25,11 @@ const FILES = [
   ["/etc/game/config", Buffer.alloc(512, "x")],
 ] as const;
 
-test("a layer does not depend on the order of its files", () => {
+test("a layer does not depend on the order of its files", { tags: "main" }, () => {
   expect(createLayer(new Map(FILES.toReversed())).digest).toBe(createLayer(new Map(FILES)).digest);
 });
 
-test("an image archive contains its files, and its config lists the layer's digest", async () => {
+test("an image archive contains its files, and its config lists the layer's digest", { tags: "main" }, async () => {
   const cwd = mkdtempSync(join(tmpdir(), "stadion-archive-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const read = (name: string) => readFileSync(join(cwd, name));
@@ -56,15 +57,19 @@ test.runIf(existsSync("/usr/share/doc/libc6/copyright"))(
   },
 );
 
-test.runIf(process.platform === "linux")("the images get no library that only this machine's settings find", () => {
-  const usual = sharedLibraries(process.execPath);
-  using other = mkdtempDisposableSync(join(tmpdir(), "stadion-libraries-"));
-  for (const path of usual) symlinkSync(path, join(other.path, basename(path)));
-  vi.stubEnv("LD_LIBRARY_PATH", other.path);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  expect(sharedLibraries(process.execPath)).toEqual(usual);
-  expect(usual.filter((path) => !/^(\/usr)?\/lib/.test(path))).toEqual([]);
-});
+test.runIf(process.platform === "linux")(
+  "the images get no library that only this machine's settings find",
+  { tags: "main" },
+  () => {
+    const usual = sharedLibraries(process.execPath);
+    using other = mkdtempDisposableSync(join(tmpdir(), "stadion-libraries-"));
+    for (const path of usual) symlinkSync(path, join(other.path, basename(path)));
+    vi.stubEnv("LD_LIBRARY_PATH", other.path);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(sharedLibraries(process.execPath)).toEqual(usual);
+    expect(usual.filter((path) => !/^(\/usr)?\/lib/.test(path))).toEqual([]);
+  },
+);
 
 test.runIf(PINNED)("the images get the pinned Node.js, whichever one runs the build", () => {
   const execPath = vi.spyOn(process, "execPath", "get").mockReturnValue("/home/user/own/bin/node");
@@ -73,7 +78,9 @@ test.runIf(PINNED)("the images get the pinned Node.js, whichever one runs the bu
   expect(runtimeFiles().get("/usr/local/bin/node")?.length).toBe(statSync(imageNode().file).size);
 });
 
-test("the Dockerfile declares the same image names, entrypoints and environment as the archive", () => {
+test("the Dockerfile declares the same image names, entrypoints and environment as the archive", {
+  tags: "main",
+}, () => {
   const read = (name: string) => readFileSync(join(import.meta.dirname, "../..", name), "utf8");
   const targets = [...read("Dockerfile").matchAll(/^FROM (?:base|static) AS (\S+)\n(?:ENV (.*)\n)?ENTRYPOINT (.*)/gm)];
   expect(

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -20,7 +21,7 @@ function checkout() {
   return { root, read, edit };
 }
 
-test("every package and the chart have the version in package.json", () => {
+test("every package and the chart have the version in package.json", { tags: "main" }, () => {
   expect(filesWithOtherVersion(ROOT)).toEqual([]);
 });
 
@@ -45,7 +46,7 @@ test("setting the version changes the project's packages and none of their depen
   expect(filesWithOtherVersion(root)).toEqual([]);
 });
 
-test("a version can gain and lose a digit", () => {
+test("a version can gain and lose a digit", { tags: "main" }, () => {
   const { root, read } = checkout();
   const files = setVersion(root, "0.9.0");
   const before = files.map(read);

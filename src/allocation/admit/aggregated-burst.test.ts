@@ -1,6 +1,7 @@
 /**
  * A burst on the aggregated API, in virtual time. The API server does one thing at a time, in arrival order: it forwards a request,
  * returns a response, or updates a server. `?timeout=1s` reaches the engine unchanged, however late.
+ * @module-tag extra
  */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -104,7 +105,7 @@ test("a busy fleet is served beside one whose callers time out on its slow updat
   expect(served(await world.until(every(30, 200, () => call("busy", 1000))))).toBe(200);
 });
 
-test("a fleet that is flooded does not hold up a slow one", async () => {
+test("a fleet that is flooded does not hold up a slow one", { tags: "main" }, async () => {
   const { world, burst } = await withFleets({
     flooded: { servers: 150, writeMs: 200 },
     slow: { servers: 10, writeMs: 1500 },

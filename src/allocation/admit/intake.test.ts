@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -56,6 +57,7 @@ test.each([
   ["gRPC", "14"],
 ] as const)(
   "%s: a burst that cannot be read in time is read newest first, and the rest is refused",
+  { tags: "main" },
   async (protocol, code) => {
     const { calls, counts, burst } = await openBurst(protocol, 100);
     const codes = await burst(200, { "grpc-timeout": "6S" });
@@ -114,7 +116,7 @@ test("other work runs while a burst is being refused", async () => {
   expect(counts.started + counts.refused).toBe(600);
 });
 
-test("a request between two expired bursts starts at once", async () => {
+test("a request between two expired bursts starts at once", { tags: "main" }, async () => {
   const { counts, send, turn } = openIntake();
   send(300);
   send(1, 1500);

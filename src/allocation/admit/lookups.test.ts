@@ -1,4 +1,7 @@
-/** Keyed requests for an empty fleet, beside the confirmations and worlds of another namespace. Time is virtual. */
+/**
+ * Keyed requests for an empty fleet, beside the confirmations and worlds of another namespace. Time is virtual.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { change, names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";

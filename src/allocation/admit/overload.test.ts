@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
@@ -61,7 +62,9 @@ const count = (results: readonly { outcome: string }[], outcome: string) =>
   results.filter((result) => result.outcome === outcome).length;
 
 describe("a burst that exceeds the API's write capacity", () => {
-  test("with known deadlines leaks no server, and refuses most of the excess at once with TooManyRequests", async () => {
+  test("with known deadlines leaks no server, and refuses most of the excess at once with TooManyRequests", {
+    tags: "main",
+  }, async () => {
     const { world, call, taken } = await slowApi(90, 110);
     for (const _ of [1, 2]) await world.until(call(1000, true));
     const results = await world.until(Promise.all(names(300).map(() => call(1000, true))));
@@ -201,7 +204,7 @@ test("a repeat gets its earlier result although new requests are refused", async
   await world.until(burst);
 });
 
-describe("the abandoned label", () => {
+describe("the abandoned label", { tags: "main" }, () => {
   test("is removed by a re-allocation of the server, even if that caller also disconnects", async () => {
     const { world, call, abandoned } = await slowApi(1, 100);
     await world.until(call(50, false));

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
@@ -58,23 +59,28 @@ async function waiting() {
 test.each([
   [false, 10_000],
   [true, 80],
-])("one fleet's requests are refused beyond its share, until some end (holding seats: %s)", async (seated, share) => {
-  const { held, release, send } = holding(seated);
-  const calls = names(share).map(() => send());
-  expect(await send()).toBe("429 1s");
-  calls.push(send({}, "other"));
-  expect(held).toHaveLength(share + 1);
-  release();
-  await Promise.all(calls);
-  await send();
-  expect(held).toHaveLength(share + 2);
-});
+])(
+  "one fleet's requests are refused beyond its share, until some end (holding seats: %s)",
+  { tags: "main" },
+  async (seated, share) => {
+    const { held, release, send } = holding(seated);
+    const calls = names(share).map(() => send());
+    expect(await send()).toBe("429 1s");
+    calls.push(send({}, "other"));
+    expect(held).toHaveLength(share + 1);
+    release();
+    await Promise.all(calls);
+    await send();
+    expect(held).toHaveLength(share + 2);
+  },
+);
 
 test.each([
   [false, 5000],
   [true, 40],
 ])(
   "waiting requests leave room for other fleets and for those that do not wait (holding seats: %s)",
+  { tags: "main" },
   (seated, share) => {
     const { held, send } = holding(seated);
     for (const _ of names(share + 1)) void send({ waitSeconds: 5 });
@@ -84,7 +90,9 @@ test.each([
   },
 );
 
-test("a namespace cannot take all places by naming many fleets, and all together stay within the limit", () => {
+test("a namespace cannot take all places by naming many fleets, and all together stay within the limit", {
+  tags: "main",
+}, () => {
   const { held, send } = holding(true);
   for (const fleet of names(200)) void send({}, fleet);
   expect(held).toHaveLength(89);
@@ -103,7 +111,9 @@ test("a request without a place to wait gets a server that is available, or its 
   expect([await send(spec), await send(spec)]).toEqual(["Allocated", "Allocated"]);
 });
 
-test("a refused caller counts as demand once while it keeps coming back, and until shortly after it is due", async () => {
+test("a refused caller counts as demand once while it keeps coming back, and until shortly after it is due", {
+  tags: "main",
+}, async () => {
   const { world, send, demand } = await waiting();
   const three = () => Promise.all(names(3).map(() => send({ waitSeconds: 20 })));
   for (const _ of names(3)) {

@@ -1,4 +1,7 @@
-/** A repeat may differ from the first request in `multiClusterSetting.enabled`. */
+/**
+ * A repeat may differ from the first request in `multiClusterSetting.enabled`.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { keyRecordName } from "#api/allocation/key-names.ts";
@@ -15,7 +18,7 @@ import { fromRequest } from "../protocol/request.ts";
 
 const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
 
-test("a repeat without the multi-cluster setting does not take a second server", async () => {
+test("a repeat without the multi-cluster setting does not take a second server", { tags: "main" }, async () => {
   const { world, send } = await openFakeClusters(["us", "local"]);
   await world.make(serverOf("a"));
   expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "us" });
@@ -23,7 +26,7 @@ test("a repeat without the multi-cluster setting does not take a second server",
   expect((await world.get("a")).status?.state).toBe("Ready");
 });
 
-test("a repeat with the multi-cluster setting does not take a second server", async () => {
+test("a repeat with the multi-cluster setting does not take a second server", { tags: "main" }, async () => {
   const { world, endpoint, send } = await openFakeClusters(["us", "local"]);
   await world.make(serverOf("a"));
   expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "local" });
@@ -76,7 +79,7 @@ test("a confirmation still reaches the first server after such a repeat", async 
   expect((await world.get("a")).metadata.annotations).toHaveProperty(["agones.dev/sdk-claimed"]);
 });
 
-test("a repeat without the setting gets its server although this cluster has none", async () => {
+test("a repeat without the setting gets its server although this cluster has none", { tags: "main" }, async () => {
   const { send } = await openFakeClusters(["us"]);
   await send({ idempotencyKey: "match-1" });
   expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "us" });
@@ -111,7 +114,7 @@ test("concurrent requests on two replicas never use a key in both places", async
   expect([...places].sort()).toEqual(["local", "us"]);
 });
 
-test("a local attempt that took no server does not keep a multi-cluster request here", async () => {
+test("a local attempt that took no server does not keep a multi-cluster request here", { tags: "main" }, async () => {
   let isBroken = true;
   const { world, send } = await openFakeClusters(["us"], (client) =>
     withFaults(client, ({ verb }) =>

@@ -1,4 +1,7 @@
-/** A call gets seats that its players can use, however long its first response was lost. */
+/**
+ * A call gets seats that its players can use, however long its first response was lost.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { notFound, statusError } from "#api/meta/status.ts";
@@ -35,7 +38,7 @@ async function open(fields: GameServerAllocationSpec = KEYED, call: object = cal
   };
 }
 
-test("a retry restarts a hold, unless it has only just begun", async () => {
+test("a retry restarts a hold, unless it has only just begun", { tags: "main" }, async () => {
   const { get, retry, clock } = await open();
   const first = await get();
   await retry();
@@ -52,18 +55,22 @@ test.each([
   [11_000, 11_000, true],
   [22_000, 0, true],
   [0, 0, false],
-])("a hold's age is its own, if another player joins after %i ms and the retry follows after %i ms", async (...row) => {
-  const [joinMs, retryMs, isRestarted] = row;
-  const { name, get, retry, join, clock } = await open();
-  const holdOfParty = async () => readMatch(await get()).holds.find(({ values }) => values.includes("ana"));
-  const first = await holdOfParty();
-  await clock.advance(joinMs);
-  expect(await join("zoe")).toMatchObject({ gameServerName: name });
-  await clock.advance(retryMs);
-  await retry();
-  const hold = await holdOfParty();
-  expect([hold?.values, hold?.id !== first?.id]).toEqual([["ana", "ben"], isRestarted]);
-});
+])(
+  "a hold's age is its own, if another player joins after %i ms and the retry follows after %i ms",
+  { tags: "main" },
+  async (...row) => {
+    const [joinMs, retryMs, isRestarted] = row;
+    const { name, get, retry, join, clock } = await open();
+    const holdOfParty = async () => readMatch(await get()).holds.find(({ values }) => values.includes("ana"));
+    const first = await holdOfParty();
+    await clock.advance(joinMs);
+    expect(await join("zoe")).toMatchObject({ gameServerName: name });
+    await clock.advance(retryMs);
+    await retry();
+    const hold = await holdOfParty();
+    expect([hold?.values, hold?.id !== first?.id]).toEqual([["ana", "ben"], isRestarted]);
+  },
+);
 
 test.each([
   ["a lobby", KEYED, callOf("k")],
@@ -129,7 +136,7 @@ test("a later call gets seats while the claim shows that nobody has arrived", as
   expect(readMatch(await get()).holds).toMatchObject([{ values: ["ana", "ben"] }]);
 });
 
-test("a server that is deleted during the renewal has ended", async () => {
+test("a server that is deleted during the renewal has ended", { tags: "main" }, async () => {
   const { name, retry, faults, clock } = await open();
   let isGone = false;
   await clock.advance(22_000);

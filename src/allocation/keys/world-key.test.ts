@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -84,12 +85,12 @@ describe("three replicas with concurrent callers", () => {
     expect(await serversUsed({ ...recipe, exclusiveKey: "" })).toBeGreaterThan(1);
   });
 
-  test("keep a world on one server", async () => {
+  test("keep a world on one server", { tags: "main" }, async () => {
     expect(await serversUsed(recipe)).toBe(1);
   });
 });
 
-test("opening a world takes two writes, and joining it one, also on a new replica", async () => {
+test("opening a world takes two writes, and joining it one, also on a new replica", { tags: "main" }, async () => {
   const { world, calls, counted, send, join } = await open();
   expect(await join("p1")).toBe("a");
   expect(calls.splice(0)).toEqual(["create allocationkeys", "update gameservers"]);
@@ -98,7 +99,7 @@ test("opening a world takes two writes, and joining it one, also on a new replic
   expect((await world.get("a")).metadata.labels).toMatchObject({ [WORLD_LABEL]: "castle", mode: "pvp" });
 });
 
-test("keys are separate for each name and namespace, and a server hosts one world", async () => {
+test("keys are separate for each name and namespace, and a server hosts one world", { tags: "main" }, async () => {
   const { world, engine, join } = await open();
   const selectors = [{ gameServerState: "Allocated" }, { gameServerState: "Ready" }];
   expect([await join("p1", { selectors }), await join("p2", { selectors, exclusiveKey: "eu:17/a" })]).toEqual([
@@ -113,7 +114,7 @@ test("keys are separate for each name and namespace, and a server hosts one worl
   expect(outcomeOf(await engine.allocate("other", joining("p4")))).toBe("NO_SERVER");
 });
 
-test("a request without the key gets a world's server only by naming its label", async () => {
+test("a request without the key gets a world's server only by naming its label", { tags: "main" }, async () => {
   const { engine, join } = await open([lobby("a"), lobby("b")]);
   const metadata = { labels: { mode: "pvp" } };
   await join("p1", { metadata });
@@ -132,7 +133,9 @@ test("a request without the key gets a world's server only by naming its label",
   expect(await join("p4", stranger({ matchExpressions, lists: { players: { containsValue: "p1" } } }))).toBe("a");
 });
 
-test("a replica whose watch has stalled joins the world, and opens it again after it has ended", async () => {
+test("a replica whose watch has stalled joins the world, and opens it again after it has ended", {
+  tags: "main",
+}, async () => {
   const { world, send, join, players } = await open();
   const stalled = await world.engine(undefined, blind);
   await join("p1");
@@ -155,7 +158,7 @@ const lateReplica = ({ world }: Opened) =>
     },
   }));
 
-test("a replica that has not seen the world's server yet waits for it", async () => {
+test("a replica that has not seen the world's server yet waits for it", { tags: "main" }, async () => {
   const it = await open([]);
   const late = await lateReplica(it);
   await it.world.make(lobby("a"));

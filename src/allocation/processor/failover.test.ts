@@ -1,4 +1,7 @@
-/** What happens to requests when a processor stops, dies, goes silent or loses its lease. Time is virtual. */
+/**
+ * What happens to requests when a processor stops, dies, goes silent or loses its lease. Time is virtual.
+ * @module-tag extra
+ */
 import { createClient } from "@connectrpc/connect";
 import { describe, expect, test } from "vitest";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
@@ -84,7 +87,7 @@ function openStream(link: Link, payload: Payload): unknown[] {
 }
 
 describe("choosing a processor", () => {
-  test("the leader is preferred to a standby that responds a little sooner", async () => {
+  test("the leader is preferred to a standby that responds a little sooner", { tags: "main" }, async () => {
     const { first, second, wait, connect } = await openProcessors();
     first.lead();
     first.link.delayMs = 60;
@@ -94,7 +97,7 @@ describe("choosing a processor", () => {
     expect([first.calls.length, second.calls.length, second.link.connections.size]).toEqual([1, 0, 0]);
   });
 
-  test("a silent leader does not keep a new client from a standby", async () => {
+  test("a silent leader does not keep a new client from a standby", { tags: "main" }, async () => {
     const { first, second, wait, connect } = await openProcessors();
     first.lead();
     first.link.pause();
@@ -104,7 +107,7 @@ describe("choosing a processor", () => {
     expect(second.calls).toHaveLength(1);
   });
 
-  test("a leader that takes over a second to respond is found if there is no other", async () => {
+  test("a leader that takes over a second to respond is found if there is no other", { tags: "main" }, async () => {
     const { first, wait, connect } = await openProcessors();
     first.lead();
     first.link.delayMs = 1500;
@@ -113,7 +116,7 @@ describe("choosing a processor", () => {
     expect(first.calls).toHaveLength(1);
   });
 
-  test("a standby without its API server does not hide one that can allocate", async () => {
+  test("a standby without its API server does not hide one that can allocate", { tags: "main" }, async () => {
     const { first, third, wait, connect } = await openProcessors();
     third.api.isReachable = false;
     for (const each of [first, third]) each.standBy();

@@ -1,4 +1,7 @@
-/** `JoinMatch` through the processor. Time is virtual. */
+/**
+ * `JoinMatch` through the processor. Time is virtual.
+ * @module-tag extra
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
@@ -41,7 +44,9 @@ async function open(options: Partial<ProcessorOptions> = {}) {
   return { ...rig, ...processors, ...rig.serving(front), direct: rig, watched, seated };
 }
 
-test("the processor holds the seats, its refusals keep their reasons, and the allocator needs no cache", async () => {
+test("the processor holds the seats, its refusals keep their reasons, and the allocator needs no cache", {
+  tags: "main",
+}, async () => {
   const { allocate, call, direct, watched } = await open();
   await allocate({ matchId: "m-1" });
   expect(await call("joinMatch", join)).toMatchObject({ address: "10.0.0.1", lists: { players: { values: ["ana"] } } });
@@ -53,7 +58,7 @@ test("the processor holds the seats, its refusals keep their reasons, and the al
   expect(watched).not.toContain("gameservers");
 });
 
-test("a processor that does not serve joins gets none", async () => {
+test("a processor that does not serve joins gets none", { tags: "main" }, async () => {
   const { allocate, call, leader, stateOf, seated, world } = await open({ matches: undefined });
   await allocate({ matchId: "m-1" });
   await world.make(lobbyServer("b"));

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
@@ -48,7 +49,7 @@ function clientOf(servers: readonly { port: number }[], time = clock) {
   };
 }
 
-test("two clients get each server once, and a dry run takes none", async () => {
+test("two clients get each server once, and a dry run takes none", { tags: "main" }, async () => {
   const names = Array.from({ length: 40 }, (_, index) => `server-${index}`);
   const processor = await openProcessor((await openTestCluster(names.map((name) => serverOf(name)))).allocate);
   const [first, second] = [clientOf([processor]), clientOf([processor])];
@@ -89,7 +90,7 @@ test("the processor learns whether the caller can try another cluster", async ()
   expect(seen).toEqual([true, false]);
 });
 
-test("every request field reaches the processor", async () => {
+test("every request field reaches the processor", { tags: "main" }, async () => {
   const matchExpressions = [
     { key: "map", operator: "NotIn", values: ["a"] },
     { key: "x", operator: "Exists" },
@@ -172,7 +173,7 @@ test("a leader that stops finishes running requests and hands waiting ones to th
   expect((await Promise.all(responses)).map((status) => status?.gameServerName)).toEqual(["a", "b", "c"]);
 });
 
-test("after a lost connection, only keyed requests are sent again", async () => {
+test("after a lost connection, only keyed requests are sent again", { tags: "main" }, async () => {
   const { old, next, leader, standby, allocate } = await openPair();
   const [plain, keyed] = [allocate(), allocate({ idempotencyKey: "key" })];
   await old.call(1);

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, onTestFinished, test } from "vitest";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
@@ -112,7 +113,7 @@ test.each<[string, readonly Result[], readonly string[]]>([
   ["asks, and then waits", [EMPTY, SERVED], ["Served 1"]],
   ["is overloaded twice, and then finds no server", [OVERLOADED, OVERLOADED, EMPTY], ["NoServer 1"]],
   ["fetches the server of a lost response", [LOST, { ...SERVED, replayed: true }], ["Served 1"]],
-])("a caller that sends only a key and %s makes one call", async (_, results, counts) => {
+])("a caller that sends only a key and %s makes one call", { tags: "main" }, async (_, results, counts) => {
   const { clock, replica, reported } = await open();
   const { send } = replica();
   for (const result of results) {
@@ -127,7 +128,7 @@ test.each<[string, Result, GameServerAllocationSpec, string]>([
   ["is overloaded", OVERLOADED, {}, "Overloaded"],
   ["names no fleet that exists", refused(noServer("UnAllocated", { reason: "UNKNOWN_FLEET" })), {}, "NoServer"],
   ["is told at once that waiting cannot help", EMPTY, { waitSeconds: 50 }, "NoServer"],
-])("a caller that meant to wait, but %s, is counted", async (_, result, spec, outcome) => {
+])("a caller that meant to wait, but %s, is counted", { tags: "main" }, async (_, result, spec, outcome) => {
   const { clock, replica, reported } = await open();
   await replica().send(result, spec, "default", hint("wait"));
   await clock.advance(30_000);
@@ -137,7 +138,7 @@ test.each<[string, Result, GameServerAllocationSpec, string]>([
 test.each<[string, Failed, string]>([
   ["times out", refused(refusal("Gone", "LOAD_TIMEOUT", "none loaded").failure), "Failed 1"],
   ["is interrupted", LOST, "Served 1"],
-])("a call whose load %s counts once, however many servers it tried", async (_, outcome, counted) => {
+])("a call whose load %s counts once, however many servers it tried", { tags: "main" }, async (_, outcome, counted) => {
   const { clock, replica, reported } = await open();
   const { observer } = replica();
   const request = { ...requestOf({ loadSeconds: 5 }), metadata: { namespace: "default" } };
@@ -150,7 +151,7 @@ test.each<[string, Failed, string]>([
   expect(await reported()).toEqual([`default/arena ${counted}`]);
 });
 
-test("a caller that never stops repeating its key is counted while it does", async () => {
+test("a caller that never stops repeating its key is counted while it does", { tags: "main" }, async () => {
   const { clock, replica, reported } = await open();
   const { send } = replica();
   for (let second = 0; second < 45; second++) {

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { statusError } from "#api/meta/status.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -60,7 +61,7 @@ test("a cluster that only fails its writes gets single trials, at growing interv
   expect(trials.slice(1).map((second, at) => Math.round(second - (trials[at] ?? 0)))).toEqual([13, 23]);
 });
 
-test("a cluster that comes and goes stays out until it is stable", async () => {
+test("a cluster that comes and goes stays out until it is stable", { tags: "main" }, async () => {
   const clusters = await openFakeClusters(["near", "far"]);
   const results: Result[] = [];
   for (let cycle = 0; cycle < 4; cycle++)
@@ -71,13 +72,17 @@ test("a cluster that comes and goes stays out until it is stable", async () => {
   expect(runsOf(results)).toEqual(["far"]);
 });
 
-test.each<Behavior>(["empty", "invalid"])("a cluster that responds %s is not down", async (behavior) => {
-  const clusters = await openFakeClusters(["near", "far"]);
-  clusters.endpoint("near").behavior = behavior;
-  await steadily(clusters, 3);
-  clusters.endpoint("near").behavior = "working";
-  expect(await clusters.send()).toMatchObject({ outcome: "near" });
-});
+test.each<Behavior>(["empty", "invalid"])(
+  "a cluster that responds %s is not down",
+  { tags: "main" },
+  async (behavior) => {
+    const clusters = await openFakeClusters(["near", "far"]);
+    clusters.endpoint("near").behavior = behavior;
+    await steadily(clusters, 3);
+    clusters.endpoint("near").behavior = "working";
+    expect(await clusters.send()).toMatchObject({ outcome: "near" });
+  },
+);
 
 test.each([false, true])("a hanging cluster is skipped although callers leave early; keys: %s", async (hasKey) => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
@@ -101,12 +106,16 @@ test("neither long waits nor impatient callers mark a cluster as down", async ()
 test.each([
   [3000, 1375],
   [undefined, 3000],
-])("with a deadline of %s, a request without a key leaves a hanging cluster after %i ms", async (timeoutMs, ms) => {
-  const { endpoint, send } = await openFakeClusters(["near", "far"]);
-  endpoint("near").behavior = "hanging";
-  expect(await send({}, { timeoutMs })).toMatchObject({ outcome: "far", ms });
-  expect(endpoint("near").calls).toHaveLength(1);
-});
+])(
+  "with a deadline of %s, a request without a key leaves a hanging cluster after %i ms",
+  { tags: "main" },
+  async (timeoutMs, ms) => {
+    const { endpoint, send } = await openFakeClusters(["near", "far"]);
+    endpoint("near").behavior = "hanging";
+    expect(await send({}, { timeoutMs })).toMatchObject({ outcome: "far", ms });
+    expect(endpoint("near").calls).toHaveLength(1);
+  },
+);
 
 test.each([3000, undefined])("with a deadline of %s, a late overload refusal leaves a key time", async (timeoutMs) => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
@@ -121,7 +130,7 @@ test("a cluster that only refuses, and does so late, is skipped within three sec
   expect((await steadily(clusters, 5)).slice(12)).toMatchObject(Array(8).fill({ outcome: "far", ms: 0 }));
 });
 
-test("a key waits beyond its cluster's share for a slow response", async () => {
+test("a key waits beyond its cluster's share for a slow response", { tags: "main" }, async () => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
   endpoint("near").delayMs = 2500;
   expect(await send({ idempotencyKey: "k" })).toMatchObject({ outcome: "near", ms: 2500 });

@@ -15,6 +15,7 @@ import { selectorMatcher } from "#rules/allocation/selectors.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { FakeEndpoint } from "#tests/controller-harness/fake-clusters.ts";
+import { cases } from "#tests/random-cases.ts";
 import { arrivingNow, newCall, seatingCallOf } from "../call.ts";
 import { requestHash } from "../keys/request-hash.ts";
 import { followingOf, forwardedAgeMs, hasForwardedAlternative, isForwarded } from "../protocol/forwarded-request.ts";
@@ -25,7 +26,7 @@ import { EndpointHealth } from "./endpoint-health.ts";
 import { RemoteCall } from "./remote-call.ts";
 
 const gates = featureGates({ PlayerAllocationFilter: true });
-const RUNS = Number(process.env.FORWARD_RUNS ?? 200);
+const RUNS = cases(200);
 
 /** A record whose fields are each present about once in `odds` times. */
 const some = (odds: number, fields: Record<string, fc.Arbitrary<unknown>>) =>

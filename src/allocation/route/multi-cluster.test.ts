@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { beforeEach, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
@@ -110,7 +111,7 @@ test("a request skips a cluster that is down and one that is slow, and allocates
   await aborted((await slow.call(0)).signal);
 });
 
-test("a cluster that is down is retried with backoff only if no other follows", async () => {
+test("a cluster that is down is retried with backoff only if no other follows", { tags: "main" }, async () => {
   const { allocate, pauses } = await openOrigin([at(await freePort()), LOCAL]);
   expect(await allocate({ idempotencyKey: "never-sent" })).toMatchObject({ gameServerName: "home", source: "local" });
   expect(await allocate()).toMatchObject({ state: "UnAllocated" });
@@ -127,7 +128,9 @@ test("a cluster without an available server is not retried, whatever its unalloc
   expect(pauses).toEqual([]);
 });
 
-test("a request skips an unreachable endpoint, uses the policy's namespace, and is canceled with its caller", async () => {
+test("a request skips an unreachable endpoint, uses the policy's namespace, and is canceled with its caller", {
+  tags: "main",
+}, async () => {
   const held = new HeldAllocator();
   const allocationEndpoints = [at(await freePort()), await remote(held.allocate)].flatMap(
     (each) => each.allocationEndpoints ?? [],
@@ -150,7 +153,7 @@ test("a request skips an unreachable endpoint, uses the policy's namespace, and 
 test.each([
   ["an unknown outcome", new Error("write lost")],
   ["a reused key", statusError("Conflict", "key reused")],
-])("after %s, only a request without a key moves to the next cluster", async (_, error) => {
+])("after %s, only a request without a key moves to the next cluster", { tags: "main" }, async (_, error) => {
   const { allocate } = await openOrigin([await remote(async () => outcomeOfError(error)), LOCAL]);
   await expect(allocate({ idempotencyKey: "key" })).rejects.toThrow(error.message);
   expect(await allocate()).toMatchObject({ gameServerName: "home" });

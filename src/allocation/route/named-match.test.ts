@@ -1,4 +1,7 @@
-/** Requests that belong in one cluster: those for a named match, and those for a world. */
+/**
+ * Requests that belong in one cluster: those for a named match, and those for a world.
+ * @module-tag extra
+ */
 import { expect, test, vi } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
@@ -29,14 +32,16 @@ async function open() {
   return { ...clusters, far: clusters.endpoint("far") };
 }
 
-test("a match is found in a cluster beyond the latency limit, before the nearest starts a new one", async () => {
+test("a match is found in a cluster beyond the latency limit, before the nearest starts a new one", {
+  tags: "main",
+}, async () => {
   const { send } = await open();
   const latencies = Object.entries({ local: 10, far: 200 }).map(([region, ms]) => ({ player: "ana", region, ms }));
   const request = { ...orNew({ match: "m1" }), multiClusterSetting: { latencies, maxLatencyMs: 100 } };
   expect(await send({ ...request, idempotencyKey: "k" })).toMatchObject({ outcome: "far" });
 });
 
-test("one failed search does not start the match again", async () => {
+test("one failed search does not start the match again", { tags: "main" }, async () => {
   const { send, far } = await open();
   vi.spyOn(far, "allocate").mockResolvedValueOnce(failed(failure("Unavailable", "HTTP 503"), true));
   expect(await send(orNew({ match: "m1" }))).toMatchObject({ outcome: "far" });
@@ -44,6 +49,7 @@ test("one failed search does not start the match again", async () => {
 
 test.each(["empty", "refusing", "overloaded"] as const)(
   "the fallback runs in the first cluster if the other is %s, and a repeat gets the same server",
+  { tags: "main" },
   async (behavior) => {
     const { send, far } = await open();
     far.behavior = behavior;
@@ -55,7 +61,7 @@ test.each(["empty", "refusing", "overloaded"] as const)(
   },
 );
 
-test("a key that found a named match replays, also without the multi-cluster setting", async () => {
+test("a key that found a named match replays, also without the multi-cluster setting", { tags: "main" }, async () => {
   const { send } = await open();
   const { status } = await send({ ...orNew({ match: "m1" }), ...LOCAL_ONLY });
   const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };

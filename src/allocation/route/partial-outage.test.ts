@@ -1,4 +1,7 @@
-/** A cluster that allocates for some requests and hangs for the others. Time is virtual. */
+/**
+ * A cluster that allocates for some requests and hangs for the others. Time is virtual.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { openFakeClusters, type Result } from "#tests/controller-harness/fake-clusters.ts";
 
@@ -29,7 +32,7 @@ test.each([
   expect(later.filter(({ error }) => error).length).toBeLessThanOrEqual(later.length / 100);
 });
 
-test("a trial that passes by luck costs only one more request", async () => {
+test("a trial that passes by luck costs only one more request", { tags: "main" }, async () => {
   const { world, clock, endpoint, start } = await openFakeClusters(["near", "far"]);
   const near = endpoint("near");
   let keys = 0;

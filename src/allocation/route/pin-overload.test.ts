@@ -1,4 +1,7 @@
-/** More keyed multi-cluster requests than the replica can store pins for. Time is virtual. */
+/**
+ * More keyed multi-cluster requests than the replica can store pins for. Time is virtual.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";

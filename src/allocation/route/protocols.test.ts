@@ -1,4 +1,7 @@
-/** Latencies, regions and stuck keys as the callers of each protocol see them. */
+/**
+ * Latencies, regions and stuck keys as the callers of each protocol see them.
+ * @module-tag extra
+ */
 import { fromBinary } from "@bufbuild/protobuf";
 import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import type { ServiceError } from "@grpc/grpc-js";
@@ -48,7 +51,7 @@ async function open() {
   };
 }
 
-test("each protocol takes latencies, names the region, and explains each cluster", async () => {
+test("each protocol takes latencies, names the region, and explains each cluster", { tags: "main" }, async () => {
   const { grpc, rest, aggregated } = await open();
   const request = { multiClusterSetting, explain: true };
   const clusters = [
@@ -65,12 +68,12 @@ test("each protocol takes latencies, names the region, and explains each cluster
   expect(await aggregated(request)).toMatchObject({ status: expected });
 });
 
-test("a REST request with only Agones' fields gets only Agones' fields", async () => {
+test("a REST request with only Agones' fields gets only Agones' fields", { tags: "main" }, async () => {
   const { body } = await (await open()).rest({ multiClusterSetting: { enabled: true } });
   expect([body.source, "region" in body, "clusters" in body]).toEqual(["eu", false, false]);
 });
 
-test("when every region is too far, there is no server, and the details say why", async () => {
+test("when every region is too far, there is no server, and the details say why", { tags: "main" }, async () => {
   const { rest, aggregated } = await open();
   const request = { multiClusterSetting: { ...multiClusterSetting, latencies: latencies.slice(0, 1) }, explain: true };
   const tooFar = expect.arrayContaining([expect.objectContaining({ cluster: "eu", result: "TooFar" })]);
@@ -91,7 +94,7 @@ test("a misspelled region is named on each protocol", async () => {
   expect([metadata.get("stadion-reason"), metadata.get("retry-after")]).toEqual([["UNKNOWN_REGION"], []]);
 });
 
-test("a missing policy keeps Agones' code, and has a permanent reason", async () => {
+test("a missing policy keeps Agones' code, and has a permanent reason", { tags: "main" }, async () => {
   const { rest, aggregated } = await open();
   const request = { multiClusterSetting: { enabled: true, policySelector: { matchLabels: { no: "policy" } } } };
   expect(await rest(request)).toMatchObject({ status: 500, body: { code: 2, details: [{ reason: "BAD_POLICY" }] } });

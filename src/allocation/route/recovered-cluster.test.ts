@@ -1,4 +1,7 @@
-/** One cluster has servers again after an outage, and the others have none. */
+/**
+ * One cluster has servers again after an outage, and the others have none.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { type Behavior, openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 
@@ -10,7 +13,7 @@ async function inOutage(names: readonly string[], outageMs = 3000) {
   return clusters;
 }
 
-test("a cluster that was slow keeps serving once it is fast again", async () => {
+test("a cluster that was slow keeps serving once it is fast again", { tags: "main" }, async () => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
   endpoint("far").behavior = "empty";
   for (const delayMs of [1200, 1200, 0, 0, 0]) {
@@ -37,11 +40,15 @@ test.each([
   }
 });
 
-test.each([0, 3000])("a cluster that stays down does not shorten the wait, %i ms into its outage", async (outageMs) => {
-  const { send } = await inOutage(["a", "lost"], outageMs);
-  const { outcome, ms } = await send({ waitSeconds: 60 }, { timeoutMs: 70_000 });
-  expect([outcome, Math.round(ms / 1000)]).toEqual(["ResourceExhausted", 60]);
-});
+test.each([0, 3000])(
+  "a cluster that stays down does not shorten the wait, %i ms into its outage",
+  { tags: "main" },
+  async (outageMs) => {
+    const { send } = await inOutage(["a", "lost"], outageMs);
+    const { outcome, ms } = await send({ waitSeconds: 60 }, { timeoutMs: 70_000 });
+    expect([outcome, Math.round(ms / 1000)]).toEqual(["ResourceExhausted", 60]);
+  },
+);
 
 test.each(["its link flaps", "its writes still hang"])("a waiting key stays out of a cluster if %s", async (fault) => {
   const { clock, endpoint, send } = await inOutage(["lost", "a"], fault === "its link flaps" ? 3000 : 0);
@@ -65,7 +72,7 @@ test("a cluster that recovers without servers does not end the wait", async () =
   expect(await send({ waitSeconds: 30 }, { timeoutMs: 40_000 })).toMatchObject({ outcome: "a" });
 });
 
-test("a wait does not flood clusters that all ignore it", async () => {
+test("a wait does not flood clusters that all ignore it", { tags: "main" }, async () => {
   const { endpoint, send } = await inOutage(["a", "b"], 0);
   for (const agones of ["a", "b"].map(endpoint)) {
     const allocate = agones.allocate.bind(agones);

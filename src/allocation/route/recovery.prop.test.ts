@@ -1,6 +1,6 @@
 /**
  * Everything that a route depends on fails and returns at random: its policy, its Secret, its endpoints and this cluster's API
- * server. `ROUTE_RUNS=100 npm test -- route/recovery.prop` tries more cases.
+ * server. `STADION_CASES=50 npm test -- route/recovery.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -20,12 +20,13 @@ import { sender } from "#tests/controller-harness/calls.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { type Behavior, FakeEndpoint, policyOf } from "#tests/controller-harness/fake-clusters.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases, IS_LONG_SEARCH } from "#tests/random-cases.ts";
 import { badPolicy } from "../failure.ts";
 import { chain } from "../outcome.ts";
 import { multiCluster } from "./multi-cluster.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
 
-const RUNS = Number(process.env.ROUTE_RUNS ?? 2);
+const RUNS = cases(2);
 /** A changed Secret applies within about 30 seconds, and a cluster that keeps relapsing is held back for 30 more. */
 const RECOVERY_MS = 70_000;
 const TIMEOUT_MS = 10_000;
@@ -252,6 +253,6 @@ test("an outage stays with the clusters that depend on it, and service resumes w
         await run.stop();
       }
     }),
-    { numRuns: RUNS, endOnFailure: !process.env.ROUTE_RUNS },
+    { numRuns: RUNS, endOnFailure: !IS_LONG_SEARCH },
   );
 });

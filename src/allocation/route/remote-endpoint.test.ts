@@ -1,4 +1,7 @@
-/** What probes find, and which failures prove that nothing was allocated, over real connections. */
+/**
+ * What probes find, and which failures prove that nothing was allocated, over real connections.
+ * @module-tag extra
+ */
 import { once } from "node:events";
 import { constants, createSecureServer, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
@@ -78,27 +81,33 @@ const grpcStatus =
 test.each([
   ["with", mutualTls],
   ["without", plainTls],
-])("%s mTLS, probes of Stadion share one read, and fail while its API server does", async (_, tls) => {
-  const clock = new FakeClock();
-  const api = await openTestApi({ clock, random: Math.random });
-  onTestFinished(api.close);
-  const verbs: string[] = [];
-  let error: Error | undefined;
-  const client = withFaults(api.client, ({ verb }) => {
-    verbs.push(verb);
-    return error && { type: "refuse", error };
-  });
-  const endpoint = endpointAt((await openTestService(neverAllocates, { tls, checkApi: apiCheck(client, clock) })).port);
-  for (let each = 0; each < 3; each++) await endpoint.probe();
-  expect([verbs, endpoint.honorsKeys]).toEqual([["list"], true]);
+])(
+  "%s mTLS, probes of Stadion share one read, and fail while its API server does",
+  { tags: "main" },
+  async (_, tls) => {
+    const clock = new FakeClock();
+    const api = await openTestApi({ clock, random: Math.random });
+    onTestFinished(api.close);
+    const verbs: string[] = [];
+    let error: Error | undefined;
+    const client = withFaults(api.client, ({ verb }) => {
+      verbs.push(verb);
+      return error && { type: "refuse", error };
+    });
+    const endpoint = endpointAt(
+      (await openTestService(neverAllocates, { tls, checkApi: apiCheck(client, clock) })).port,
+    );
+    for (let each = 0; each < 3; each++) await endpoint.probe();
+    expect([verbs, endpoint.honorsKeys]).toEqual([["list"], true]);
 
-  error = statusError("ServiceUnavailable", "etcd is down");
-  await clock.advance(500);
-  await expect(endpoint.probe()).rejects.toThrow("cannot reach its API server");
-  error = statusError("Forbidden", "a role is missing, but the API server works");
-  await clock.advance(500);
-  await endpoint.probe();
-});
+    error = statusError("ServiceUnavailable", "etcd is down");
+    await clock.advance(500);
+    await expect(endpoint.probe()).rejects.toThrow("cannot reach its API server");
+    error = statusError("Forbidden", "a role is missing, but the API server works");
+    await clock.advance(500);
+    await endpoint.probe();
+  },
+);
 
 test("Agones passes probes until it shuts down, and is known to ignore keys", async () => {
   const health = new GrpcHealth();
@@ -169,6 +178,7 @@ test.each([200, 400, 502])("a proxy whose default backend responds %i is up if i
 
 test.each(["before", "after"])(
   "silence %s TLS is noticed before anything is sent, and leaves no socket",
+  { tags: "main" },
   async (when) => {
     const accepted = Promise.withResolvers<Socket>();
     const accept = (socket: Socket): void => accepted.resolve(socket.on("error", onChange).resume());
@@ -186,7 +196,7 @@ test.each(["before", "after"])(
   },
 );
 
-test("an expired certificate on either side is noticed before anything is sent", async () => {
+test("an expired certificate on either side is noticed before anything is sent", { tags: "main" }, async () => {
   const old = await openTestService(neverAllocates, { tls: { certificate: { current: expired, onChange } } });
   await expect(endpointAt(old.port).connect(1000)).rejects.toThrow(/cannot connect .*certificate has expired/);
   const { port } = await openTestService(neverAllocates, { tls: mutualTls });

@@ -6,6 +6,7 @@ import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocati
 import { replacedServer } from "#rules/allocation/testing/replaced-server.ts";
 import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
 import { nameOf, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { cases } from "#tests/random-cases.ts";
 
 const LABELS = { room: "r1", mode: "ctf", host: "it" };
 const listing = (...values: string[]) => ({ lists: { players: { capacity: 9n, values } } });
@@ -71,7 +72,7 @@ test("no other server changes who may join a match", async () => {
         for (const each of alone) seen.add(each);
       },
     ),
-    { numRuns: 20 },
+    { numRuns: cases(20) },
   );
   expect(seen).toEqual(new Set([true, false]));
 });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -72,7 +73,9 @@ test.for<[Record<string, string>, RegExp]>([
   expect(await ask({})).toBe("a harbor  ");
 });
 
-test("during a release, a request gets a server of the revision that takes its parameters", async () => {
+test("during a release, a request gets a server of the revision that takes its parameters", {
+  tags: "main",
+}, async () => {
   const { ask } = await open(serverOf("a"), launching("b", MAP), launching("c", MAP, { name: "MODE" }));
   expect(await ask({ parameters: { MODE: "duel" } })).toBe("c harbor duel");
   expect(await ask({ parameters: { MODE: "duel" } })).toBe("UnAllocated");
@@ -85,7 +88,7 @@ test("a request waits for a new revision while only matches of the old one run",
   expect(await ask({ parameters: { MAP: "dunes" }, waitSeconds: 30 })).toBe("b dunes");
 });
 
-test("a request joins only a match with its settings, and never changes them", async () => {
+test("a request joins only a match with its settings, and never changes them", { tags: "main" }, async () => {
   const { ask } = await open(launching("a", MAP), launching("b", MAP));
   const maps = ["dunes", "harbor", "dunes", "harbor"];
   const results = await Promise.all(maps.map((MAP) => ask({ ...BACKFILL, parameters: { MAP } })));
@@ -94,7 +97,7 @@ test("a request joins only a match with its settings, and never changes them", a
   expect(await ask({ ...BACKFILL, parameters: { MAP: "forest" } })).toBe("UnAllocated");
 });
 
-test("a request's own metadata sets no parameter", async () => {
+test("a request's own metadata sets no parameter", { tags: "main" }, async () => {
   const { ask } = await open(launching("a", MAP));
   const metadata = { annotations: { [PARAMETERS_ANNOTATION]: '{"MAP":"; reboot"}' } };
   expect([await ask({ metadata }), await ask({ ...BACKFILL, metadata })]).toEqual(["a harbor", "a harbor"]);

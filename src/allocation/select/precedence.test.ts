@@ -1,4 +1,7 @@
-/** Which server a request gets when versions, nodes and lifetime warnings disagree. */
+/**
+ * Which server a request gets when versions, nodes and lifetime warnings disagree.
+ * @module-tag extra
+ */
 import { describe, expect, test, vi } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
@@ -107,20 +110,24 @@ async function open(weight: number, servers: GameServer[], wrapClient?: (client:
   return { world, client, sets, allocate, inTurn, preview, explain };
 }
 
-test.each(["Packed", "Distributed"] as const)("%s uses every last resort, from best to worst", async (scheduling) => {
-  const { inTurn } = await open(0, [
-    retired(shared("retired")),
-    expiring(shared("expiring", { rooms: 1n })),
-    shared("rejected-shared", { set: "new", rooms: 1n }),
-    ready("rejected", { set: "new", rooms: 1n }),
-    shared("not-ready", { node: "not-ready", rooms: 1n }),
-    ready("leaving", { node: "leaving", rooms: 1n }),
-    ready("normal", { rooms: 1n }),
-  ]);
-  expect((await inTurn(7, { ...ROOM, scheduling })).join(" ")).toBe(
-    "normal leaving not-ready rejected-shared rejected expiring UnAllocated",
-  );
-});
+test.each(["Packed", "Distributed"] as const)(
+  "%s uses every last resort, from best to worst",
+  { tags: "main" },
+  async (scheduling) => {
+    const { inTurn } = await open(0, [
+      retired(shared("retired")),
+      expiring(shared("expiring", { rooms: 1n })),
+      shared("rejected-shared", { set: "new", rooms: 1n }),
+      ready("rejected", { set: "new", rooms: 1n }),
+      shared("not-ready", { node: "not-ready", rooms: 1n }),
+      ready("leaving", { node: "leaving", rooms: 1n }),
+      ready("normal", { rooms: 1n }),
+    ]);
+    expect((await inTurn(7, { ...ROOM, scheduling })).join(" ")).toBe(
+      "normal leaving not-ready rejected-shared rejected expiring UnAllocated",
+    );
+  },
+);
 
 describe.each<[string, (traits: Traits) => GameServer]>([
   ["is of a rejected version", (traits) => shared("last", { ...traits, set: "new" })],
@@ -130,7 +137,9 @@ describe.each<[string, (traits: Traits) => GameServer]>([
 ])("a running server that %s", (_, lastResort) => {
   const labels = { match: "m1", open: "true", phase: "lobby" };
 
-  test("is passed over for a Ready one by requests for room, and reached by those that name its match", async () => {
+  test("is passed over for a Ready one by requests for room, and reached by those that name its match", {
+    tags: "main",
+  }, async () => {
     const { preview } = await open(0, [lastResort({ labels }), ready("normal")]);
     const cases: [GameServerAllocationSpec, string][] = [
       [ROOM, "normal"],

@@ -8,6 +8,7 @@ import { NodeCounts } from "#kube/caches/node-counts.ts";
 import { comparePriorities } from "#rules/gameserver/priorities.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases } from "#tests/random-cases.ts";
 import { CandidateIndex } from "./candidate-index.ts";
 import { compileSelectors, select } from "./select.ts";
 import { TieBreaker } from "./tie-breaker.ts";
@@ -114,7 +115,7 @@ test("selects the same server as sorting all servers would", async () => {
         }
       },
     ),
-    { numRuns: 1000 },
+    { numRuns: cases(1000) },
   );
 });
 
@@ -160,7 +161,7 @@ test("packed matches use the fewest nodes that can hold them", async () => {
       }
       expect([...counts.counts.values()].filter(({ allocated }) => allocated > 0)).toHaveLength(fewest);
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   );
 });
 

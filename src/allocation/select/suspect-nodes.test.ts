@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
@@ -46,13 +47,13 @@ test.for(["Packed", "Distributed"] as const)("%s takes the lost server's node la
   expect(given).toEqual(["2", "2", "1", "1", "1"]);
 });
 
-test("every excluded match counts, and packing orders the other nodes", async () => {
+test("every excluded match counts, and packing orders the other nodes", { tags: "main" }, async () => {
   const { allocate } = await open(["a1", "a2", "b2", "a3", "b3", "c3"].map((name) => server(name)));
   expect(await allocate()).toBe("a3");
   expect(await allocate({ excludeServers: ["lost1", "a3"] })).toBe("a2");
 });
 
-test("packing is unchanged by a server that has had no match, or no longer exists", async () => {
+test("packing is unchanged by a server that has had no match, or no longer exists", { tags: "main" }, async () => {
   const { world, allocate } = await open(["a1", "b1", "c1", "a2"].map((name) => server(name)));
   expect(await allocate({ excludeServers: ["a1", "unknown"] })).toBe("b1");
   await removeServer(world, "lost1");
@@ -78,7 +79,7 @@ test.for(["Packed", "Distributed"] as const)("priorities come first with %s, unl
   expect([await allocate(spec), await allocate(spec), await allocate(spec)]).toEqual(["a1", "c2", "b1"]);
 });
 
-test("a last resort remains one", async () => {
+test("a last resort remains one", { tags: "main" }, async () => {
   const { world, allocate } = await open([server("a1"), server("a2")]);
   await cordon(world.api.client, "node-2");
   expect(await allocate()).toBe("a1");
@@ -144,7 +145,7 @@ test("a request does not wait long for a lobby whose write hangs", async () => {
   expect(await Promise.race([second, "waiting"])).toBe("a1");
 });
 
-test("a request is not refused if the other node's server keeps changing", async () => {
+test("a request is not refused if the other node's server keeps changing", { tags: "main" }, async () => {
   const { allocate } = await open(
     [server("a1"), server("a2")],
     writingA2(() => Promise.reject(conflict("agones.dev", "gameservers", "a2", staleVersion))),

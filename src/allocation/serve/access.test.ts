@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { request } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
@@ -57,7 +58,9 @@ test("both protocols take a token or a certificate, and metrics name the caller"
   ]);
 });
 
-test("a token's namespaces hold for every spelling, and for the replay of another caller's key", async () => {
+test("a token's namespaces hold for every spelling, and for the replay of another caller's key", {
+  tags: "main",
+}, async () => {
   const cluster = await openTestCluster([serverOf("a"), serverOf("b")]);
   const { port, create, lines } = await openGuardedService(cluster);
   const [own, other] = [await create("own"), await create("other", ["red", "blue"])];
@@ -89,7 +92,7 @@ test("a token's namespaces hold for every spelling, and for the replay of anothe
   expect(items.map(({ status }) => status?.state).sort()).toEqual(["Allocated", "Ready"]);
 });
 
-test("concurrent callers each keep their own scope while they queue", async () => {
+test("concurrent callers each keep their own scope while they queue", { tags: "main" }, async () => {
   const { port, create } = await open();
   const tokens = [await create("red", ["red"]), await create("blue", ["blue"])];
   using grpc = new GrpcClient(port);
@@ -133,7 +136,9 @@ describe.each(["revoked", "expired"])("a token that is %s", (how) => {
   );
 });
 
-test("a request that has waited through several checks fails once its token loses the namespace", async () => {
+test("a request that has waited through several checks fails once its token loses the namespace", {
+  tags: "main",
+}, async () => {
   const [held, { client }] = [new HeldAllocator(), await openTestCluster([])];
   const { port, create, clock } = await openGuardedService({ client, allocate: held.allocate });
   const waiting = postAllocation(port, { ...DEFAULT, waitSeconds: 30 }, bearer(await create("lobby")));
@@ -149,7 +154,9 @@ test("a request that has waited through several checks fails once its token lose
 });
 
 describe("a caller without credentials", () => {
-  test("is refused before it sends its body, also when no token exists, and cannot check health", async () => {
+  test("is refused before it sends its body, also when no token exists, and cannot check health", {
+    tags: "main",
+  }, async () => {
     const { port } = await open();
     const headers = { "content-length": 100 };
     const outgoing = request({ host: "127.0.0.1", port, method: "POST", path: "/gameserverallocation", headers });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { expect, onTestFinished, test } from "vitest";
@@ -24,7 +25,9 @@ async function open() {
   return { ...cluster, service, post };
 }
 
-test("a match is made, loaded, found and ended with a plain ID, over REST and gRPC alike", async () => {
+test("a match is made, loaded, found and ended with a plain ID, over REST and gRPC alike", {
+  tags: "main",
+}, async () => {
   const { post, service, client } = await open();
   using grpc = new GrpcClient(service.port);
   const allocating = post("/gameserverallocation", { ...match, loadSeconds: 30 });
@@ -55,7 +58,7 @@ test("a match is made, loaded, found and ended with a plain ID, over REST and gR
   });
 });
 
-test("ends are checked over REST and gRPC, whatever the length of a match's ID", async () => {
+test("ends are checked over REST and gRPC, whatever the length of a match's ID", { tags: "main" }, async () => {
   const { post, service } = await open();
   using grpc = new GrpcClient(service.port);
   // The clients set an ID in this way.

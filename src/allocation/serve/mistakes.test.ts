@@ -1,4 +1,7 @@
-/** What a caller of the allocator service is told about a request that is not what it meant. */
+/**
+ * What a caller of the allocator service is told about a request that is not what it meant.
+ * @module-tag extra
+ */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
 import { ConnectError, createClient } from "@connectrpc/connect";
@@ -44,7 +47,9 @@ async function open(servers = 1) {
   return { ...(await serve(allocate)), taken };
 }
 
-test("a mistake is refused in strict mode, and otherwise gives a warning with the nearest word", async () => {
+test("a mistake is refused in strict mode, and otherwise gives a warning with the nearest word", {
+  tags: "main",
+}, async () => {
   const cases: [body: object, message: string, query?: string, headers?: object][] = [
     [{ gameServerSelector: [{}] }, 'unknown field "gameServerSelector"; did you mean "gameServerSelectors"?'],
     [{ selectors: [{}, { matchLabel: {} }] }, 'unknown field "selectors[1].matchLabel"; did you mean "matchLabels"?'],
@@ -84,7 +89,7 @@ test("a mistake is refused in strict mode, and otherwise gives a warning with th
   expect(await registry.metrics()).toContain('mistakes_total{type="UnknownField",suggestion="matchLabels"} 2');
 });
 
-test("a whole manifest, and values in any case, pass strict validation", async () => {
+test("a whole manifest, and values in any case, pass strict validation", { tags: "main" }, async () => {
   const { post } = await open();
   const manifest = {
     apiVersion: "allocation.agones.dev/v1",
@@ -188,7 +193,9 @@ test("errors that came before any write do not claim an unknown outcome", async 
   expect(headers.get("stadion-features")).toContain("idempotency-key");
 });
 
-test("a request with only Agones' fields keeps the text for no server, and has the mistake in its details", async () => {
+test("a request with only Agones' fields keeps the text for no server, and has the mistake in its details", {
+  tags: "main",
+}, async () => {
   const { post } = await open();
   const message = "there is no available GameServer to allocate";
   const metadata = { fleet: "minee", message: 'fleet "minee" not found in namespace "default"' };

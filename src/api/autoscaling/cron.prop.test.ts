@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { type Cron, CronError, parseCron } from "./cron.ts";
 import { nextOccurrence } from "./cron-next.ts";
 
@@ -66,7 +67,7 @@ test("the next occurrence is the first later minute that matches", async () => {
         else if (found !== undefined) expect(matches(cron, found, zone) && found > after).toBe(true);
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 

@@ -1,14 +1,15 @@
 /**
  * Random schedules in processes with other time zones and languages, against a model that reads a wall clock.
- * `SCHEDULE_RUNS=5000 npm test -- schedule.prop` tries more cases.
+ * `STADION_CASES=30 npm test -- schedule.prop` tries more cases.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import type { Answers } from "./testing/schedule-child.ts";
 
-const RUNS = Number(process.env.SCHEDULE_RUNS ?? 150);
+const RUNS = cases(150);
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const LEAD_MS = 90_000;

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -22,7 +23,9 @@ const noneReady: Allocate = async (request, { dryRun }) =>
 const echo: Allocate = async (request) =>
   allocated({ ...request, status: { state: "Allocated", gameServerName: "a", source: "local" } });
 
-test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --wait is a usage error", async () => {
+test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --wait is a usage error", {
+  tags: "main",
+}, async () => {
   const { run } = await open(echo);
   const { out } = await run("allocate --key k --wait 20s --claim-timeout 2m -o json");
   expect(JSON.parse(out).spec).toEqual({ idempotencyKey: "k", waitSeconds: 20, claimTimeoutSeconds: 120 });
@@ -35,14 +38,18 @@ test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --w
     });
 });
 
-test("--exclusive-key and --confirm are sent in the spec, and an empty key is a usage error", async () => {
+test("--exclusive-key and --confirm are sent in the spec, and an empty key is a usage error", {
+  tags: "main",
+}, async () => {
   const { run } = await open(echo);
   const { out } = await run("allocate --exclusive-key castle --key k --confirm -o json");
   expect(JSON.parse(out).spec).toEqual({ exclusiveKey: "castle", idempotencyKey: "k", confirm: true });
   expect(await run("allocate --exclusive-key=")).toMatchObject({ code: 2 });
 });
 
-test("--match-id sets the key and the label that the clients set, and for a world no key", async () => {
+test("--match-id sets the key and the label that the clients set, and for a world no key", {
+  tags: "main",
+}, async () => {
   const { run } = await open(echo);
   const specOf = async (flags: string) => JSON.parse((await run(`allocate ${flags} -o json`)).out).spec;
   const metadata = { labels: { match: "m" }, annotations: { match: "m" } };
@@ -56,7 +63,7 @@ test("--match-id sets the key and the label that the clients set, and for a worl
     expect(await run(`allocate ${flags}`)).toMatchObject({ code: 2 });
 });
 
-test("the address of a match that has ended is not printed as a success", async () => {
+test("the address of a match that has ended is not printed as a success", { tags: "main" }, async () => {
   const status = { state: "Allocated", gameServerName: "a", source: "local", ended: true } as const;
   const { run } = await open(async (request) => allocated({ ...request, status }));
   expect(await run("allocate --key k")).toMatchObject({ code: 4, out: "", err: expect.stringContaining("has ended") });

@@ -1,4 +1,7 @@
-/** What one `apply` remembers between its manifests, and what it must not. */
+/**
+ * What one `apply` remembers between its manifests, and what it must not.
+ * @module-tag extra
+ */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -58,7 +61,7 @@ async function setUp(copy: boolean) {
   return { client, transport, run, home, build, fleet, command, runs, warnings };
 }
 
-test("a manifest sees the fleets that earlier ones have created or changed", async () => {
+test("a manifest sees the fleets that earlier ones have created or changed", { tags: "main" }, async () => {
   const { fleet, command, runs, warnings } = await setUp(false);
   await command([fleet("changed", undefined, 2)])();
   const batch = [fleet("a", "one"), fleet("new"), fleet("changed"), fleet("b", "two")];
@@ -68,7 +71,7 @@ test("a manifest sees the fleets that earlier ones have created or changed", asy
   expect([await runs("a"), await runs("b"), await runs("new")]).toEqual(["one", "two", "two"]);
 });
 
-test("a fleet that was deleted during the command leaves its tag free", async () => {
+test("a fleet that was deleted during the command leaves its tag free", { tags: "main" }, async () => {
   const { client, build, fleet, command, runs } = await setUp(true);
   await command([fleet("a", "one")])();
   const apply = command([fleet("b", "two", 2), fleet("a", "one")]);

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -11,7 +12,7 @@ testApply(async () => {
   return run;
 });
 
-test("warns about a fleet's image unless it is mapped or built in", async () => {
+test("warns about a fleet's image unless it is mapped or built in", { tags: "main" }, async () => {
   const { run, dataDir } = await openCommandLine();
   const file = join(dataDir, "fleet.json");
   const apply = (image: string) => {
@@ -38,7 +39,7 @@ test("the limit of a canary's steps is reported before the errors in them", asyn
   expect(first).toContain("spec.strategy.canary.steps: Too many: 5000: must have at most 20 items");
 });
 
-test("removes a GameServer's launch only if the last manifest had it", async () => {
+test("removes a GameServer's launch only if the last manifest had it", { tags: "main" }, async () => {
   const { run, client, dataDir } = await openCommandLine();
   const launched = (name: string) => ({ ...gameServer(name), spec: { ...gameServer(name).spec, launch: {} } });
   const apply = async (manifest: object) => {

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -27,7 +28,7 @@ const configMap = (name: string, data: JsonObject = {}) => ({
   data,
 });
 
-test("apply reports each object as created, configured or unchanged", async () => {
+test("apply reports each object as created, configured or unchanged", { tags: "main" }, async () => {
   const { run } = await openCommandLine();
   await run("images add game -- /bin/sh");
   const fleet = file("fleet.json", fleetManifest("arena", 1));
@@ -38,7 +39,7 @@ test("apply reports each object as created, configured or unchanged", async () =
   expect((await run("get fleet arena -o json")).out).toContain('"replicas": 2');
 });
 
-test("apply prints the API's warnings and still applies the object", async () => {
+test("apply prints the API's warnings and still applies the object", { tags: "main" }, async () => {
   const { run } = await openCommandLine();
   const { spec, ...rest } = gameServer("odd");
   const odd = { ...rest, spec: { ...spec, ports: [{ name: "game", portPolicy: "Static", containerPort: 7654 }] } };
@@ -49,7 +50,7 @@ test("apply prints the API's warnings and still applies the object", async () =>
   });
 });
 
-test("apply accepts several files, and prints names, JSON or YAML with -o", async () => {
+test("apply accepts several files, and prints names, JSON or YAML with -o", { tags: "main" }, async () => {
   const { run } = await openCommandLine();
   const [a, b] = [file("a.json", configMap("a"), configMap("b")), file("b.json", configMap("c"))];
   expect((await run(`apply -f ${a} -f ${b} -o name`)).out).toBe("configmaps/a\nconfigmaps/b\nconfigmaps/c");
@@ -123,7 +124,7 @@ test("apply continues after a rejection, reports each one, and fails", async () 
   ]);
 });
 
-test("apply without a file is a usage error", async () => {
+test("apply without a file is a usage error", { tags: "main" }, async () => {
   const { run } = await openCommandLine();
   const { code, err } = await run("apply");
   expect(code).toBe(2);

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -8,7 +9,9 @@ import { autoscalerManifest, fleetManifest, gameServer, openCommandLine } from "
 
 const NAMESPACE = "/api/v1/namespaces/default";
 
-test("describe shows a fleet's conditions, autoscaler and own events, and keeps old warnings", async () => {
+test("describe shows a fleet's conditions, autoscaler and own events, and keeps old warnings", {
+  tags: "main",
+}, async () => {
   const { client, run, server } = await openCommandLine();
   const fleet = await client.create(FLEETS, {
     ...fleetManifest("arena", 1),

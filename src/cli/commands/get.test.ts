@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -9,7 +10,7 @@ import { gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts"
 /** Rows and columns of what was printed. */
 const cells = (text: string) => text.split("\n").map((line) => line.split(/ {2,}/));
 
-test("prints the API server's table columns by default", async () => {
+test("prints the API server's table columns by default", { tags: "main" }, async () => {
   const { client, run } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("a"));
   await client.create(GAMESERVERS, gameServer("a-longer-name"));
@@ -21,7 +22,7 @@ test("prints the API server's table columns by default", async () => {
   expect(second?.[0]).toBe("a-longer-name");
 });
 
-test("shows more columns for autoscalers than kubectl's name and age", async () => {
+test("shows more columns for autoscalers than kubectl's name and age", { tags: "main" }, async () => {
   const { client, run, start } = await openCommandLine();
   const created = await client.create(FLEETAUTOSCALERS, {
     apiVersion: "autoscaling.agones.dev/v1",

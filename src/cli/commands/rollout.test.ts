@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -43,7 +44,9 @@ test("accepts kubectl's forms of a fleet's name, and rejects other kinds, invali
 });
 
 describe("status", () => {
-  test("exits with the code for each phase and prints JSON, with --watch=false and with --timeout", async () => {
+  test("exits with the code for each phase and prints JSON, with --watch=false and with --timeout", {
+    tags: "main",
+  }, async () => {
     const { run, report } = await setUp();
     const codes = { Complete: [0, 0], Progressing: [0, 5], Paused: [0, 5], Blocked: [7, 5], Aborted: [7, 7] } as const;
     for (const [phase, expected] of Object.entries(codes)) {
@@ -102,7 +105,7 @@ describe("status", () => {
   });
 });
 
-test("history lists the revisions on one line each, and shows a template", async () => {
+test("history lists the revisions on one line each, and shows a template", { tags: "main" }, async () => {
   const { run } = await setUp({ phase: "Progressing", stableRevision: 2 });
   const rows = (await run("rollout history arena")).out.split("\n").map((line) => line.split(/ {2,}/).toSpliced(2, 1));
   expect(rows).toEqual([

@@ -1,4 +1,7 @@
-/** How `run` and `apply` distinguish one release from the next. */
+/**
+ * How `run` and `apply` distinguish one release from the next.
+ * @module-tag extra
+ */
 import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +34,9 @@ async function setUp() {
   };
 }
 
-test("run gives a changed build a new image and change cause, and leaves the fleet unchanged for an identical build", async () => {
+test("run gives a changed build a new image and change cause, and leaves the fleet unchanged for an identical build", {
+  tags: "main",
+}, async () => {
   const { build, release, image, cause, script } = await setUp();
   build("one");
   await release("--min-ready-seconds", "5");
@@ -50,7 +55,9 @@ test("run gives a changed build a new image and change cause, and leaves the fle
   expect(await image()).toBe(first);
 });
 
-test("run leaves a wrapped fleet unchanged after Node.js has moved, and replaces its servers for another flag", async () => {
+test("run leaves a wrapped fleet unchanged after Node.js has moved, and replaces its servers for another flag", {
+  tags: "main",
+}, async () => {
   const { build, release, image } = await setUp();
   build("one");
   const execPath = vi

@@ -1,4 +1,7 @@
-/** How `run` passes variables, and reports a game that does not start. */
+/**
+ * How `run` passes variables, and reports a game that does not start.
+ * @module-tag extra
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -6,6 +9,9 @@ import { expandVariables } from "#api/core/variables.ts";
 import { waitForFleet } from "#operations/fleet-wait/wait-for-fleet.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
+
+useEmptyFolder();
 
 /** `delays` is the set's back-off in seconds at each 2 s check, or its failed attempts with `counts`. After the last, the server is Ready. */
 async function waitThrough(
@@ -55,6 +61,7 @@ test.each([
   ["failures until the timeout", [0, 2, 4], { timeoutMs: 4000 }, /^TimedOut: .* after 4 s; no map; [^;]*Ready$/],
 ])(
   "waitForFleet fails early only if the current template keeps failing during the wait: %s",
+  { tags: "main" },
   async (_, delays, options, result) => {
     expect(await waitThrough(delays, options)).toMatch(result);
   },
@@ -126,7 +133,9 @@ test("a new version that fails beside an old server suggests --strategy Recreate
   expect(await strategy()).not.toBe("Recreate");
 });
 
-test("a game that crashes at each start has its error printed once, without advice about Ready", async () => {
+test("a game that crashes at each start has its error printed once, without advice about Ready", {
+  tags: "main",
+}, async () => {
   const clock = new FakeClock();
   const lastTimestamp = new Date(clock.now()).toISOString();
   const events = [
@@ -149,7 +158,9 @@ test("a game that crashes at each start has its error printed once, without advi
   expect(lines.filter((line) => !line.startsWith("Fleet arena"))).toEqual([expect.stringContaining("at main")]);
 });
 
-test("a cause that shows only after a long load is printed once, and new output alone is not", async () => {
+test("a cause that shows only after a long load is printed once, and new output alone is not", {
+  tags: "main",
+}, async () => {
   const clock = new FakeClock();
   const started = clock.monotonic();
   const waited = () => clock.monotonic() - started;

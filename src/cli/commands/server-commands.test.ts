@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +16,7 @@ import { loadImages } from "#operations/images.ts";
 import { type AllocationResult, allocationResponse } from "#rules/allocation/response.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { withEntrySteps } from "#tests/controller-harness/entry-steps.ts";
 
@@ -48,7 +50,7 @@ describe("allocate", () => {
     status: { state: "Allocated", address: "192.0.2.7", nodeName: "n", ports: [{ name: "default", port: 7001 }] },
   };
 
-  test("prints the server's address in the requested format", async () => {
+  test("prints the server's address in the requested format", { tags: "main" }, async () => {
     const { run } = await withResult({ state: "Allocated", gameServer: taken });
     const { code, out, err } = await run("allocate arena");
     expect({ code, err }).toEqual({ code: 0, err: "" });
@@ -118,7 +120,7 @@ describe("logs", () => {
     spec: { nodeName: "n", containers: [{ name: "game", image: "i" }] },
   });
 
-  test("prints the server's output, including an unterminated last line", async () => {
+  test("prints the server's output, including an unterminated last line", { tags: "main" }, async () => {
     const { run, client } = await openCommandLine({
       podLogs: { open: async () => chunks("on", "e\ntw", "o\n", "three") },
     });
@@ -196,7 +198,7 @@ describe("logs", () => {
 });
 
 describe("images", () => {
-  test("are added, listed and removed", async () => {
+  test("are added, listed and removed", { tags: "main" }, async () => {
     const { dataDir, run } = await openCommandLine();
     expect((await run("images list")).err).toContain("No images are mapped");
     expect(await run(["images", "add", "game:1", "--", "/bin/cat", "server.js", "$(PORT)"])).toMatchObject({
@@ -282,6 +284,8 @@ describe("command resolution", () => {
 });
 
 describe("run", () => {
+  useEmptyFolder();
+
   test("maps the program, creates a fleet named after it, and prints each server's address", async () => {
     const { run, start, client, server, agent, dataDir } = await openCommandLine();
     writeFileSync(join(folder, "My_Server.sh"), "");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -33,7 +34,9 @@ async function report(...words: string[]) {
   return JSON.parse(out);
 }
 
-test("gives every autoscaler the same requests, and the same result as when it runs alone", async () => {
+test("gives every autoscaler the same requests, and the same result as when it runs alone", {
+  tags: "main",
+}, async () => {
   const { results } = await report("-f", small, "-f", large, "--trace", demand);
   expect(results).toMatchObject([
     { file: small, name: "arena", hours: expect.closeTo(2) },
@@ -46,7 +49,9 @@ test("gives every autoscaler the same requests, and the same result as when it r
   expect((await report("-f", large, "--trace", demand)).results).toEqual([results[1]]);
 });
 
-test("the table states the trace and the settings, and has a column for each autoscaler", async () => {
+test("the table states the trace and the settings, and has a column for each autoscaler", {
+  tags: "main",
+}, async () => {
   const both = file("both.yaml", autoscaler(buffer(1), "one"), autoscaler(buffer(2), "two"));
   const flags = "--players-per-match 4 --match-length 1h --wait 20s --burstiness 2.5 --seed 7";
   const { out } = await simulate("-f", both, "-f", large, "--trace", demand, ...flags.split(" "));
@@ -78,7 +83,7 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(cause)]);
 });
 
-test("does not warn about targetMissPercent when only a few requests missed", async () => {
+test("does not warn about targetMissPercent when only a few requests missed", { tags: "main" }, async () => {
   const strict = adaptive({ targetMissPercent: 0.001, maxBufferSize: 2 });
   const brief = file("brief.csv", "Time,Players\n2024-03-14 00:00,1000\n2024-03-14 00:02,1000");
   const { results, warnings } = await report("-f", strict, "--trace", brief);
@@ -154,7 +159,7 @@ test.each([
   expect(err).toContain(message);
 });
 
-test("too much demand is blamed on the trace's line", async () => {
+test("too much demand is blamed on the trace's line", { tags: "main" }, async () => {
   const trace = file("spike.csv", "Time,Players\n2024-03-14 00:00:00,99000000\n2024-03-14 00:00:01,99000000");
   const { code, err } = await simulate("-f", small, "--trace", trace);
   expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining(`${trace}: line 2: the demand is 11000`) });

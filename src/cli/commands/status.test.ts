@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
@@ -44,7 +45,7 @@ const node = (client: Client, ready: boolean) =>
     },
   } as Parameters<typeof client.create>[1]);
 
-test("shows the running components and fleets", async () => {
+test("shows the running components and fleets", { tags: "main" }, async () => {
   const { run, client, server, agent } = await openCommandLine();
   agent.running = { pid: 42, version: "1", ready: true };
   await node(client, true);
@@ -97,7 +98,7 @@ test("counts the servers that allocation avoids, by fleet and reason", async () 
   });
 });
 
-test("explains why a fleet is blocked", async () => {
+test("explains why a fleet is blocked", { tags: "main" }, async () => {
   const { run, client, server } = await openCommandLine();
   await server.make(FLEETS, fleetManifest("well", 0));
   const fleet = await server.make(FLEETS, fleetManifest("arena", 3));

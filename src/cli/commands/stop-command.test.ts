@@ -1,4 +1,7 @@
-/** A stop command that stands for a signal is refused only if it is new. */
+/**
+ * A stop command that stands for a signal is refused only if it is new.
+ * @module-tag extra
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -8,7 +11,10 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { changeImages } from "#operations/images.ts";
 import { digestOf } from "#rules/fleet/restarts.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
+
+useEmptyFolder();
 
 const FORMS = {
   launch: (stopCommand: string[]) => ({ launch: { stopCommand }, command: ["game"] }),
@@ -32,15 +38,19 @@ function fleetWith(form: keyof typeof FORMS, lines: string[], metadata = {}, ima
   return { ...fleet, metadata: { name: "arena", namespace: "default", ...metadata } } as Fleet;
 }
 
-test.each(["^C", "^^C", "^c", "^SIGINT", "Ctrl-C", "ctrl+c"])("run and init refuse %s", async (line) => {
-  const { run, client, dataDir } = await openCommandLine();
-  const file = join(dataDir, "fleet.yaml");
-  for (const words of [["run"], ["init", "-f", file]]) {
-    const result = await run([...words, "--ready-on-log=up", `--stop-command=${line}`, "--", "/bin/sh"]);
-    expect(result).toMatchObject({ code: 2, err: expect.stringContaining("--stop-signal SIGINT") });
-  }
-  expect([(await client.list(FLEETS)).items, existsSync(file)]).toEqual([[], false]);
-});
+test.each(["^C", "^^C", "^c", "^SIGINT", "Ctrl-C", "ctrl+c"])(
+  "run and init refuse %s",
+  { tags: "main" },
+  async (line) => {
+    const { run, client, dataDir } = await openCommandLine();
+    const file = join(dataDir, "fleet.yaml");
+    for (const words of [["run"], ["init", "-f", file]]) {
+      const result = await run([...words, "--ready-on-log=up", `--stop-command=${line}`, "--", "/bin/sh"]);
+      expect(result).toMatchObject({ code: 2, err: expect.stringContaining("--stop-signal SIGINT") });
+    }
+    expect([(await client.list(FLEETS)).items, existsSync(file)]).toEqual([[], false]);
+  },
+);
 
 test("run releases a fleet that has such a command already, with a warning", async () => {
   const { run, client } = await openCommandLine();

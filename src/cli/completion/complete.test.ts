@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
@@ -8,8 +9,11 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { apiSocket } from "#local/connection.ts";
 import { createToken } from "#operations/tokens.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { countOnlyRunningTime } from "#tests/clients/running-time.ts";
 import { TIMEOUT_MS } from "./names.ts";
+
+useEmptyFolder();
 
 const completion = (shell: string, line: string) => ["completion", shell, "--", ...line.split(" ")];
 
@@ -28,11 +32,13 @@ test.each([
   ["get fleet", "fleetautoscalers\nfleets"],
   ["get fleets ", ""],
   ["unknown ", ""],
-])("without a cluster, %j completes to %j", async (line, out) => {
+])("without a cluster, %j completes to %j", { tags: "main" }, async (line, out) => {
   expect(await startCommand(completion("bash", line)).ended).toEqual({ code: 0, out, err: "" });
 });
 
-test("zsh completions include descriptions, and fish completes --flag=value as one word", async () => {
+test("zsh completions include descriptions, and fish completes --flag=value as one word", {
+  tags: "main",
+}, async () => {
   expect((await startCommand(completion("zsh", "desc")).ended).out).toMatch(/^describe\tshow /);
   expect((await startCommand(completion("fish", "get gs --output=j")).ended).out).toBe("--output=json");
 });
@@ -60,7 +66,9 @@ test("names come from the cluster and namespace that the line selects", async ()
     expect((await startCommand(completion("bash", `--data-dir ${dataDir} ${line}`)).ended).out, line).toBe(out);
 });
 
-test("a cluster that does not respond blocks the shell only until the time limit", { tags: "linux" }, async () => {
+test("a cluster that does not respond blocks the shell only until the time limit", {
+  tags: ["linux", "main"],
+}, async () => {
   countOnlyRunningTime();
   const dataDir = mkdtempSync(join(tmpdir(), "stadion-silent-"));
   const silent = createServer((socket) => socket.resume()).listen(apiSocket(dataDir));

@@ -1,4 +1,7 @@
-/** `console`, `send` and `exec` on the real API server. A scripted WebSocket server stands in for the node. */
+/**
+ * `console`, `send` and `exec` on the real API server. A scripted WebSocket server stands in for the node.
+ * @module-tag extra
+ */
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { createServer, request as forward } from "node:http";
@@ -11,6 +14,9 @@ import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { namesOf } from "#rules/match/decide-match.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
+
+useEmptyFolder();
 
 const status = (value: object): Buffer => Buffer.from(`\x03${JSON.stringify(value)}`);
 
@@ -106,12 +112,14 @@ test.each([
   [["exec", "a", "--match-id", "m", "--", "ls"], "one game server"],
   [["exec", "--fleet", "arena", "--", "ls"], "--fleet needs --match-id"],
   [["exec", "-it", "a", "--", "sh"], "use -i alone"],
-])("refuses the command line %#, without a cluster", async (words, message) => {
+])("refuses the command line %#, without a cluster", { tags: "main" }, async (words, message) => {
   expect(await startCommand(words).ended).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
 
 describe("with a cluster", { tags: "linux" }, () => {
-  test("send and console refuse a game whose input is missing, would close, or is not read", async () => {
+  test("send and console refuse a game whose input is missing, would close, or is not read", {
+    tags: "main",
+  }, async () => {
     const { addServer, run, node } = await setUp();
     await addServer("none", {});
     await addServer("once", { stdin: true, stdinOnce: true });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
@@ -65,7 +66,9 @@ test("every kind of deletion counts the matches that it ends, and changes nothin
   expect(await run("get all -A -o json")).toEqual(before);
 });
 
-test("delete proceeds when the user confirms, and does not prompt in a script, with --yes or if no match ends", async () => {
+test("delete proceeds when the user confirms, and does not prompt in a script, with --yes or if no match ends", {
+  tags: "main",
+}, async () => {
   const { client, run, runAndReply } = await openCommandLine();
   for (const name of ["a", "b", "c"]) await addFleet(client, name, ["Allocated"]);
   await addFleet(client, "idle", ["Ready"]);
@@ -117,7 +120,9 @@ function drain(
   return drainObjects(context, [{ resource: resource as AnyResource, namespace: "default", name }], timeoutMs);
 }
 
-test("a drain waits for the match of a server that is allocated just before the delete request", async () => {
+test("a drain waits for the match of a server that is allocated just before the delete request", {
+  tags: "main",
+}, async () => {
   const { client } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("own"));
   await askForState(client, "own", "Ready");
@@ -171,7 +176,9 @@ test("a drain reverts a deleted autoscaler's late scale-up and survives an API o
   await expect(draining).rejects.toThrow("Fleet a was scaled to 4 during the drain");
 });
 
-test("a drain waits for the GameServerSets to reach zero, and fails if an autoscaler is added meanwhile", async () => {
+test("a drain waits for the GameServerSets to reach zero, and fails if an autoscaler is added meanwhile", {
+  tags: "main",
+}, async () => {
   const { client } = await openCommandLine();
   await addFleet(client, "a", ["Shutdown"]);
   await expect(drain(client, FLEETS, "a", () => {}, 3000)).rejects.toMatchObject({ code: "TimedOut" });

@@ -1,6 +1,6 @@
 /**
  * `delete --drain` and `drain` on random mixtures of servers, which change between the command's API calls.
- * `DRAIN_RUNS=1000 npm test -- drains.prop` tries more cases.
+ * `STADION_CASES=10 npm test -- drains.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -23,12 +23,13 @@ import {
 } from "#tests/cli-harness/mixed-servers.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases, IS_LONG_SEARCH } from "#tests/random-cases.ts";
 import { drainObjects } from "../delete/drain.ts";
 import { cordon } from "./cordon.ts";
 import { followDrain } from "./follow.ts";
 
-const RUNS = Number(process.env.DRAIN_RUNS ?? 100);
-const PARAMETERS = { numRuns: RUNS, endOnFailure: !process.env.DRAIN_RUNS };
+const RUNS = cases(100);
+const PARAMETERS = { numRuns: RUNS, endOnFailure: !IS_LONG_SEARCH };
 const OPTIONS = { timeout: Math.max(20_000, RUNS * 1000) };
 /** Far longer than any of the random matches. */
 const LIMIT_MS = 1_000_000;

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -32,7 +33,7 @@ async function writtenCommand(): Promise<readonly string[] | undefined> {
   );
 }
 
-test("arguments keep their text, and paths in the folder become relative", async () => {
+test("arguments keep their text, and paths in the folder become relative", { tags: "main" }, async () => {
   const { run, folder } = await inGameFolder();
   const words = ["$(PORT)", "no", "010", "", "a: b #c", "pa$$", "two\nlines", "/Game/Maps/A", "--", "it's"];
   const paths = [`${folder}/game`, `--log=${folder}/new.log`, `${folder}/maps/`];
@@ -40,15 +41,19 @@ test("arguments keep their text, and paths in the folder become relative", async
   expect(await writtenCommand()).toEqual(["./game", "--log=./new.log", "./maps/", ...words]);
 });
 
-test.skipIf(process.platform === "win32")("the Dockerfile copies a folder whatever its name is", async () => {
-  const { run } = await inGameFolder();
-  const name = `Bob's "$x" [a]*?`;
-  mkdirSync(name);
-  renameSync("game", join(name, "game"));
-  expect((await run(["init", "a", `--copy=${name}`, "--", "./game"])).code).toBe(0);
-  const [source] = JSON.parse(/^COPY .*?(\[.*)/m.exec(readFileSync("Dockerfile", "utf8"))?.[1] ?? "");
-  expect(source).toBe(String.raw`./Bob\'s \"\$x\" [[]a][*][?]`);
-});
+test.skipIf(process.platform === "win32")(
+  "the Dockerfile copies a folder whatever its name is",
+  { tags: "main" },
+  async () => {
+    const { run } = await inGameFolder();
+    const name = `Bob's "$x" [a]*?`;
+    mkdirSync(name);
+    renameSync("game", join(name, "game"));
+    expect((await run(["init", "a", `--copy=${name}`, "--", "./game"])).code).toBe(0);
+    const [source] = JSON.parse(/^COPY .*?(\[.*)/m.exec(readFileSync("Dockerfile", "utf8"))?.[1] ?? "");
+    expect(source).toBe(String.raw`./Bob\'s \"\$x\" [[]a][*][?]`);
+  },
+);
 
 test("init says what would not run in the image", async () => {
   const { run } = await inGameFolder();
@@ -91,7 +96,9 @@ test("no path of this machine reaches the manifest unnoticed", async () => {
   expect(err.match(/\w+(?= names a path)/g)).toEqual(["LIBS"]);
 });
 
-test("what the folder's ignore file excludes stays out, and its exceptions let no data folder in", async () => {
+test("what the folder's ignore file excludes stays out, and its exceptions let no data folder in", {
+  tags: "main",
+}, async () => {
   const { run } = await inGameFolder();
   writeFileSync(".dockerignore", "\ufeffsteam.key\n!.*");
   expect((await run("init a -- ./game")).err).toContain("rules of .dockerignore");
@@ -99,7 +106,7 @@ test("what the folder's ignore file excludes stays out, and its exceptions let n
   expect(rules?.slice(0, 3)).toEqual(["steam.key", "!.*", "**/.stadion"]);
 });
 
-test("another image's files are kept, and every data folder is ignored", async () => {
+test("another image's files are kept, and every data folder is ignored", { tags: "main" }, async () => {
   await inGameFolder();
   writeFileSync(".dockerignore", "mine");
   mkdirSync("old [1]");

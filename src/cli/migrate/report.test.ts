@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -16,7 +17,7 @@ const policy = (namespace: string, secretName = "remote", allocationEndpoints = 
   spec: { connectionInfo: { secretName, allocationEndpoints } },
 });
 
-test("an installation without findings is reported as ready", async () => {
+test("an installation without findings is reported as ready", { tags: "main" }, async () => {
   expect(await check()).toMatchObject({
     result: "ready",
     found: [],
@@ -25,7 +26,7 @@ test("an installation without findings is reported as ready", async () => {
   });
 });
 
-test("a release that Flux manages gets a warning, even if its values cannot be read", async () => {
+test("a release that Flux manages gets a warning, even if its values cannot be read", { tags: "main" }, async () => {
   const deployments = [deployment("controller", {}, { labels: { "helm.toolkit.fluxcd.io/name": "games" } })];
   const found = ["values warning FluxReinstall HelmRelease games"];
   expect(await check({ deployments })).toMatchObject({ result: "ready", found });
@@ -40,7 +41,7 @@ describe("an Argo CD Application", () => {
   });
   const risky = ["Replace=true", "RespectIgnoreDifferences=true"];
 
-  test("gets a warning for each option that erases certificates", async () => {
+  test("gets a warning for each option that erases certificates", { tags: "main" }, async () => {
     expect(await check({ applications: [application(risky)] })).toMatchObject({
       result: "ready",
       found: [
@@ -60,7 +61,7 @@ describe("an Argo CD Application", () => {
   });
 });
 
-test("a fleet of one gets no warning without safeguards", async () => {
+test("a fleet of one gets no warning without safeguards", { tags: "main" }, async () => {
   const annotations = { "stadion.dev/safeguards": "false" };
   const fleets = [named("on"), named("off", "default", { annotations })].map((metadata) => ({
     metadata,

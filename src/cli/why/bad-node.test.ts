@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -54,7 +55,7 @@ test("why and status name a bad node, and their command takes it out", async () 
   expect((await json("why arena")).badNodes).toMatchObject([{ name: "node-2", ongoing: false }]);
 });
 
-test("a node that has been removed needs no command", async () => {
+test("a node that has been removed needs no command", { tags: "main" }, async () => {
   const { client, run } = await open();
   await client.delete(NODES, "", "node-2");
   for (const command of ["why arena", "status"]) expect((await run(command)).out).not.toContain("drain");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
@@ -51,12 +52,12 @@ async function open() {
   return { ...commandLine, record, keep, finished };
 }
 
-test("the command for a match's log keeps the spaces of its ID", () => {
+test("the command for a match's log keeps the spaces of its ID", { tags: "main" }, () => {
   const match = { kind: "Match", name: "a  b", matchId: "a  b", namespace: "default", summary: "", otherFailures: [] };
   expect(formatExplanation(match as unknown as MatchExplanation, "stadion")).toContain("logs --match-id 'a  b'");
 });
 
-test("a command that exits at once with code 0 is not advised to load for longer", () => {
+test("a command that exits at once with code 0 is not advised to load for longer", { tags: "main" }, () => {
   const after = (starting: number) => adviceFor({ reason: "NeverReady", exitCode: 0, stateSeconds: { starting } });
   expect(after(1)).toContain("read its output");
   expect(after(1)).not.toContain("initialDelaySeconds");
@@ -77,7 +78,7 @@ test("a wrapper's limit is named only if it was declared, whatever the game has 
 });
 
 describe("a label", () => {
-  test("finds every running and ended server of a match, once", async () => {
+  test("finds every running and ended server of a match, once", { tags: "main" }, async () => {
     const { run, client, record, keep, finished } = await open();
     await record("crashed");
     // An earlier release kept this log, without labels.
@@ -155,7 +156,7 @@ test("a record without a log gives its last lines, and no hint that would fail",
   expect((await run("logs crashed")).err).toContain("why crashed");
 });
 
-test("a hung game's last output comes from its kept log, also for its fleet", async () => {
+test("a hung game's last output comes from its kept log, also for its fleet", { tags: "main" }, async () => {
   const { run, record, keep } = await open();
   await record("hung", { reason: "HealthTimeout" });
   keep("hung", { serverUid: "hung" });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
@@ -57,7 +58,7 @@ const marked = async (world: World) =>
 const untilStarted = (world: World) =>
   world.passUntil(async () => (reasons(world).length > 0 ? undefined : "no attempt"), 2 * IDLE_MS);
 
-test("vacates the emptiest node without a match, and its replacements avoid it", async () => {
+test("vacates the emptiest node without a match, and its replacements avoid it", { tags: "main" }, async () => {
   const world = await spread([1, 5, 2]);
   const [only] = (await world.servers()).filter(({ status }) => status?.nodeName === "node-1");
   await world.nodes.setState(only ?? expect.unreachable(), "Allocated");
@@ -221,7 +222,7 @@ describe("without other controllers", () => {
     for (let check = 0; check < 6; check++) expect(await cluster.nodeAfter(CHECK_MS)).toBeUndefined();
   });
 
-  test("a node's idle time counts from its last match", async () => {
+  test("a node's idle time counts from its last match", { tags: "main" }, async () => {
     const { become, nodeAfter } = await open();
     await become("a", "Allocated");
     await nodeAfter(2 * IDLE_MS);
@@ -241,7 +242,7 @@ describe("without other controllers", () => {
     expect(await cluster.nodeAfter(CHECK_MS)).toBeUndefined();
   });
 
-  test("an attempt goes on while servers move, and stops when none does", async () => {
+  test("an attempt goes on while servers move, and stops when none does", { tags: "main" }, async () => {
     const { become, nodeAfter } = await open();
     const nodes = new Set<string | undefined>();
     await nodeAfter(IDLE_MS);

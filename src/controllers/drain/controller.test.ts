@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -34,7 +35,9 @@ const names = async (world: World) => (await world.servers()).map(({ metadata })
 const MOVED = ["Allocated node-1", "Ready node-2", "Ready node-2", "Ready node-2"];
 const UNMOVED = ["Allocated node-1", "Ready node-1", "Ready node-1", "Ready node-1"];
 
-test("a cordon moves idle servers without reducing Ready, and sets drain-reason on the match until it is lifted", async () => {
+test("a cordon moves idle servers without reducing Ready, and sets drain-reason on the match until it is lifted", {
+  tags: "main",
+}, async () => {
   const { world, client, drainAnnotations } = await open();
   await cordon(client, "node-1");
   for (let turn = 0; turn < 60; turn++) {
@@ -137,7 +140,7 @@ test("replacements that tolerate the cordon are not replaced endlessly", async (
   expect(await placement(world)).toEqual(UNMOVED);
 });
 
-test("idle servers that tolerate a termination taint are replaced only once", async () => {
+test("idle servers that tolerate a termination taint are replaced only once", { tags: "main" }, async () => {
   const { spec } = templateOf("1");
   const pod = { ...spec.template.spec, tolerations: [{ operator: "Exists" }] };
   const template = { spec: { ...spec, template: { spec: pod } } } as Fleet["spec"]["template"];
@@ -160,7 +163,9 @@ test("missed heartbeats alone move no server and warn no match", async () => {
   expect([await placement(world), writes]).toEqual([UNMOVED, []]);
 });
 
-test("a standalone server on a cordoned node is unchanged while Ready, and gets drain-reason once Allocated", async () => {
+test("a standalone server on a cordoned node is unchanged while Ready, and gets drain-reason once Allocated", {
+  tags: "main",
+}, async () => {
   const world = await withFleet(undefined);
   const { client } = world.api;
   const server = { apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { name: "solo", namespace: "default" } };

@@ -1,4 +1,7 @@
-/** Where players go when their lobby's node is taken out of service, with the controllers and the allocation engine together. */
+/**
+ * Where players go when their lobby's node is taken out of service, with the controllers and the allocation engine together.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
@@ -34,7 +37,7 @@ async function open() {
   return { world, client, lobby, join, wait, setGrace };
 }
 
-test("after a cordon, a lobby fills, and a friend reaches their room", async () => {
+test("after a cordon, a lobby fills, and a friend reaches their room", { tags: "main" }, async () => {
   const { client, lobby, join, wait } = await open();
   const labels = { "agones.dev/sdk-room": "k7" };
   await client.patch(GAMESERVERS, "default", lobby, { type: "merge", patch: { metadata: { labels } } });

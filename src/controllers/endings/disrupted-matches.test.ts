@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { MatchIndex } from "#allocation/matches/this-cluster/match-index.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { Registry } from "@prometheus-io/client";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
@@ -78,7 +79,9 @@ function start(...existing: GameServer[]) {
   return { clock, servers, pods, lines, ended, registry, add, prune: () => series.prune() };
 }
 
-test("a hung game is reported once, with its times and the exit that follows, and its output is not logged", async () => {
+test("a hung game is reported once, with its times and the exit that follows, and its output is not logged", {
+  tags: "main",
+}, async () => {
   const { clock, servers, pods, lines, ended, add } = start();
   add("a", "Scheduled");
   for (const state of ["Ready", "Allocated", "RequestReady", "Allocated", "Unhealthy", "Shutdown"] as const) {
@@ -96,7 +99,9 @@ test("a hung game is reported once, with its times and the exit that follows, an
   expect(JSON.stringify(lines)).not.toContain("secret");
 });
 
-test("uses Pod evidence from before or after the server's end, and waits only a limited time for an exit code", async () => {
+test("uses Pod evidence from before or after the server's end, and waits only a limited time for an exit code", {
+  tags: "main",
+}, async () => {
   const { clock, servers, pods, ended, add } = start();
   for (const name of ["drained", "evicted", "stuck"]) add(name, "Allocated");
   pods.put(
@@ -125,19 +130,25 @@ test.each([
   ["Allocated", 137, "Killed"],
   ["Ready", 139, "Crashed"],
   ["Scheduled", 137, undefined],
-] as const)("a deleted %s server whose game exits with %i has the stop failure %s", (state, exitCode, stopFailure) => {
-  const { servers, pods, ended, add } = start();
-  add("a", state);
-  servers.put(server("a", state, DELETING));
-  // The GameServer's watch is ahead of the Pod's.
-  servers.remove("a");
-  pods.put(pod("a", exited(exitCode)));
-  pods.remove("a");
-  const endings = ended.map(({ ending }) => [ending.reason, ending.exitCode, ending.stopFailure]);
-  expect(endings).toEqual([["Deleted", exitCode, stopFailure]]);
-});
+] as const)(
+  "a deleted %s server whose game exits with %i has the stop failure %s",
+  { tags: "main" },
+  (state, exitCode, stopFailure) => {
+    const { servers, pods, ended, add } = start();
+    add("a", state);
+    servers.put(server("a", state, DELETING));
+    // The GameServer's watch is ahead of the Pod's.
+    servers.remove("a");
+    pods.put(pod("a", exited(exitCode)));
+    pods.remove("a");
+    const endings = ended.map(({ ending }) => [ending.reason, ending.exitCode, ending.stopFailure]);
+    expect(endings).toEqual([["Deleted", exitCode, stopFailure]]);
+  },
+);
 
-test("waits for the exit throughout a long grace period, and reads it from the Pod's deletion", async () => {
+test("waits for the exit throughout a long grace period, and reads it from the Pod's deletion", {
+  tags: "main",
+}, async () => {
   const { clock, servers, pods, ended, registry, add } = start();
   add("a", "Allocated");
   const { spec, ...rest } = server("a", "Shutdown");

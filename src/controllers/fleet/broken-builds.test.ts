@@ -1,4 +1,7 @@
-/** The last working version keeps serving during broken releases, with the real controllers. */
+/**
+ * The last working version keeps serving during broken releases, with the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -43,7 +46,7 @@ describe("a build that never becomes Ready", () => {
     expect([traffic.refused, await traffic.ready(), (await world.sets()).length]).toEqual([0, times(4, "good2"), 1]);
   });
 
-  test("leaves the old set to replace the matches of a fleet that was fully allocated", async () => {
+  test("leaves the old set to replace the matches of a fleet that was fully allocated", { tags: "main" }, async () => {
     const { world, traffic } = await fixed(3, { matchMs: 4000 });
     await traffic.run(3000);
     await traffic.release("exits");
@@ -62,7 +65,7 @@ describe("a build that never becomes Ready", () => {
     ]);
   });
 
-  test("is Blocked, with no stable revision, as a fleet's first version", async () => {
+  test("is Blocked, with no stable revision, as a fleet's first version", { tags: "main" }, async () => {
     const world = await withFleet(undefined);
     const traffic = new Traffic(world);
     await traffic.open(fleetOf("arena", 0, "exits"), 2);

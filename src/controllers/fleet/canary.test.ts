@@ -1,4 +1,7 @@
-/** Canary releases under the real controllers and allocation engine. */
+/**
+ * Canary releases under the real controllers and allocation engine.
+ * @module-tag extra
+ */
 import { describe, expect, test, vi } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { CanaryStep } from "#api/agones/fleet/fleet-rollout.ts";
@@ -30,7 +33,7 @@ const restart = async (world: World) => {
   await world.pass(100);
 };
 
-test("a good build gets its share in each step, and is promoted across a restart", async () => {
+test("a good build gets its share in each step, and is promoted across a restart", { tags: "main" }, async () => {
   const steps = [
     { weight: 20, minMatches: 3 },
     { weight: 50, minSeconds: 10 },

@@ -1,4 +1,7 @@
-/** Builds whose matches fail, under the real controllers. The first version is `good`. */
+/**
+ * Builds whose matches fail, under the real controllers. The first version is `good`.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { listRevisions, undoRollout } from "#operations/rollout.ts";
@@ -29,7 +32,9 @@ async function play(arena: Arena, count: number, how: "crash" | "complete"): Pro
   await endMatches(arena, how);
 }
 
-test("a build that crashes in its matches is Failed across restarts, keeps serving, and is skipped by undo", async () => {
+test("a build that crashes in its matches is Failed across restarts, keeps serving, and is skipped by undo", {
+  tags: "main",
+}, async () => {
   const arena = await open();
   const { world, traffic } = arena;
   await release(arena, "bad");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
@@ -18,7 +19,9 @@ const annotate = (world: World, cause: string) =>
     patch: { metadata: { annotations: { [CHANGE_CAUSE_ANNOTATION]: cause } } },
   });
 
-test("records each template with its time and cause, and gives a reapplied template a new revision number", async () => {
+test("records each template with its time and cause, and gives a reapplied template a new revision number", {
+  tags: "main",
+}, async () => {
   const world = await withFleet(fleetOf("arena", 1));
   await update(world, "2");
   await annotate(world, "new map");
@@ -61,7 +64,9 @@ test("keeps ten revisions, always including the last working one", async () => {
   expect((await history(world)).map(({ number }) => number)).toEqual([1, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
 });
 
-test("a role without ControllerRevisions still rolls out, with one warning for each revision", async () => {
+test("a role without ControllerRevisions still rolls out, with one warning for each revision", {
+  tags: "main",
+}, async () => {
   const error = statusError("Forbidden", "controllerrevisions.apps is forbidden");
   const world = await withFleet(fleetOf("arena", 2), {
     wrapClient: (client) => ({

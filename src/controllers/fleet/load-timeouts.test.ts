@@ -1,4 +1,7 @@
-/** What a caller's `loadSeconds` can and cannot do to a release. */
+/**
+ * What a caller's `loadSeconds` can and cannot do to a release.
+ * @module-tag extra
+ */
 import { assert, expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { versionOf, withFleet } from "#tests/controller-harness/arena.ts";

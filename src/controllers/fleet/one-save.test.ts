@@ -1,4 +1,7 @@
-/** Releases of a fleet of one whose games load and write one save, under the real controllers. */
+/**
+ * Releases of a fleet of one whose games load and write one save, under the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -89,18 +92,22 @@ test("an undo of a restart that waits ends the wait, and keeps the build", async
 });
 
 describe("a release starts no second game", () => {
-  test.each([false, true])("during a match, release after release (RollingUpdateSurge %s)", async (surge) => {
-    const { traffic, games, stateAfter, release, endMatch, restartController } = await waiting("good2", { surge });
-    expect(await traffic.rollout()).toMatchObject({ reason: "ServerInUse", stableRevision: 1 });
-    await restartController();
-    expect(await stateAfter(endMatch(), 4)).toEqual(["Progressing"]);
-    expect(await stateAfter(undefined, 30)).toEqual(["Complete", "good2"]);
-    await traffic.request();
-    await stateAfter(release("good3"));
-    await stateAfter(release("good4"));
-    expect(await stateAfter(endMatch("good2"), 34)).toEqual(["Complete", "good4"]);
-    expect(games).toEqual(["good", "good2", "good4"]);
-  });
+  test.each([false, true])(
+    "during a match, release after release (RollingUpdateSurge %s)",
+    { tags: "main" },
+    async (surge) => {
+      const { traffic, games, stateAfter, release, endMatch, restartController } = await waiting("good2", { surge });
+      expect(await traffic.rollout()).toMatchObject({ reason: "ServerInUse", stableRevision: 1 });
+      await restartController();
+      expect(await stateAfter(endMatch(), 4)).toEqual(["Progressing"]);
+      expect(await stateAfter(undefined, 30)).toEqual(["Complete", "good2"]);
+      await traffic.request();
+      await stateAfter(release("good3"));
+      await stateAfter(release("good4"));
+      expect(await stateAfter(endMatch("good2"), 34)).toEqual(["Complete", "good4"]);
+      expect(games).toEqual(["good", "good2", "good4"]);
+    },
+  );
 
   test("beside a Reserved server, or when that returns to Ready", async () => {
     const { games, stateAfter, release, setState } = await opened();

@@ -1,4 +1,7 @@
-/** Recreate, and a fleet of one, whose servers are slow to stop, under the real controllers. */
+/**
+ * Recreate, and a fleet of one, whose servers are slow to stop, under the real controllers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -68,6 +71,7 @@ async function slowToStop({ type = "Recreate", replicas = 1, source = SAVES as o
 
 test.each([{}, { type: "RollingUpdate" }, { source: { emptyDir: {} }, waits: "true" }])(
   "a fleet of one starts its next game only after the last one has saved: %j",
+  { tags: "main" },
   async (options) => {
     const { world, traffic, readyAfter, exit } = await slowToStop(options);
     const fail = async () => {

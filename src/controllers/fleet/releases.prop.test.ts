@@ -1,9 +1,9 @@
-/** A failure prints its seed and scenario. Try more scenarios with `RELEASE_RUNS=…`, and others with `STADION_SEED=…`. */
-import { env } from "node:process";
+/** A failure prints its seed and scenario. Try more scenarios with `STADION_CASES=…`, and others with `STADION_SEED=…`. */
 import * as fc from "fast-check";
 import { describe, test } from "vitest";
 import { playReleases } from "#tests/controller-harness/release-scenario.ts";
 import { releaseScenarios } from "#tests/controller-harness/release-steps.ts";
+import { cases } from "#tests/random-cases.ts";
 
 const play = (maxEpisodes: number, numRuns: number): Promise<void> =>
   fc.assert(fc.property(releaseScenarios(maxEpisodes), playReleases), {
@@ -13,6 +13,6 @@ const play = (maxEpisodes: number, numRuns: number): Promise<void> =>
   });
 
 describe("through any releases, drains, limits and leader changes, players get working servers", () => {
-  test("in short runs", { timeout: 120_000 }, () => play(4, 2));
-  test("in long runs", { tags: ["slow", "full"], timeout: 3_600_000 }, () => play(14, Number(env.RELEASE_RUNS ?? 12)));
+  test("in short runs", { timeout: 120_000 }, () => play(4, cases(2)));
+  test("in long runs", { tags: ["slow", "full"], timeout: 3_600_000 }, () => play(14, cases(12)));
 });

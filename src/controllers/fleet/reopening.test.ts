@@ -1,4 +1,7 @@
-/** A fleet that was scaled to zero reopens with a new build, under the real controllers. */
+/**
+ * A fleet that was scaled to zero reopens with a new build, under the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -37,7 +40,7 @@ async function closed(options: Parameters<typeof fixed>[1] = {}, matches = 0) {
 }
 
 describe("a working build starts no old server", () => {
-  test("at each maintenance, also while an old match is finishing", async () => {
+  test("at each maintenance, also while an old match is finishing", { tags: "main" }, async () => {
     const { traffic, started, close, reopen } = await closed({}, 1);
     for (const version of ["good2", "good3"]) {
       await reopen(version);
@@ -158,7 +161,7 @@ describe("the old build serves again", () => {
     expect(await old(arena)).toBe(4);
   });
 
-  test("at once if the autoscaler has a behavior", async () => {
+  test("at once if the autoscaler has a behavior", { tags: "main" }, async () => {
     const arena = await closed();
     await arena.autoscaleIn(20_000, { behavior: { scaleDown: { stabilizationWindowSeconds: 60 } } });
     await arena.traffic.idle(5000);

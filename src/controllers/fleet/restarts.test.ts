@@ -1,4 +1,7 @@
-/** What restarts do to a fleet's history and to an undo, under the real controllers. */
+/**
+ * What restarts do to a fleet's history and to an undo, under the real controllers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { findRevision, listRevisions, restartRollout, undoRollout } from "#operations/rollout.ts";
@@ -28,7 +31,7 @@ async function released(versions: readonly string[], type: "RollingUpdate" | "Re
   return { client, traffic, finish, history, shown, restart, target, undo, rejected };
 }
 
-test("an undo returns to the previous build, and a second one goes further back", async () => {
+test("an undo returns to the previous build, and a second one goes further back", { tags: "main" }, async () => {
   const { traffic, finish, shown, undo } = await released(["good2", "restart", "good3", "restart", "restart"]);
   await finish(undo());
   expect(await traffic.ready()).toEqual(times(2, "good2"));

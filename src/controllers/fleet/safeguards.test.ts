@@ -1,4 +1,7 @@
-/** A fleet with `stadion.dev/safeguards: "false"`, under the real controllers. */
+/**
+ * A fleet with `stadion.dev/safeguards: "false"`, under the real controllers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { whyNotApplicable } from "#rules/fleet/rollout.ts";
 import { MAINTENANCE_TAINT } from "#rules/gameserver/leaving-node.ts";
@@ -34,7 +37,7 @@ const { spec: GOOD } = templateOf("good");
 const LOBBIES = { spec: { template: { spec: { ...GOOD, counters: { rooms: { capacity: 4n } } } } }, isShared: true };
 
 describe("a release", () => {
-  test("of a broken build costs maxUnavailable servers, is reported, and can be undone", async () => {
+  test("of a broken build costs maxUnavailable servers, is reported, and can be undone", { tags: "main" }, async () => {
     const { traffic, release } = await open(4);
     expect(await release("exits", 30_000)).toEqual([times(3, "good"), "Blocked"]);
     expect((await traffic.rollout()).message).toMatch(/retrying at once$/);

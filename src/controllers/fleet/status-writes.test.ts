@@ -1,4 +1,7 @@
-/** A canary whose Fleet status cannot be written, or is written without a response. */
+/**
+ * A canary whose Fleet status cannot be written, or is written without a response.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { CanaryStep } from "#api/agones/fleet/fleet-rollout.ts";

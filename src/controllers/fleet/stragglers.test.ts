@@ -1,4 +1,7 @@
-/** A release has replaced every old server, but one of its own hangs at start. Uses the real controllers. */
+/**
+ * A release has replaced every old server, but one of its own hangs at start. Uses the real controllers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { versionOf } from "#tests/controller-harness/changes.ts";
 import { fixed, times } from "#tests/controller-harness/release-fleets.ts";

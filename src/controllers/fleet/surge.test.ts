@@ -1,4 +1,7 @@
-/** The feature gate RollingUpdateSurge, under the real controllers. */
+/**
+ * The feature gate RollingUpdateSurge, under the real controllers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -39,14 +42,14 @@ test.each([
   expect(await readyAfter(world.scale("arena", 1))).toEqual(times(ready, "good2"));
 });
 
-test("a fleet of one whose saves persist does not surge beside its match", async () => {
+test("a fleet of one whose saves persist does not surge beside its match", { tags: "main" }, async () => {
   const { world, traffic, readyAfter } = await playing(1, 1);
   const annotations = { "stadion.dev/always-wait-for-exit": "true" };
   await world.changeFleet("arena", (fleet) => ({ ...fleet, metadata: { ...fleet.metadata, annotations } }));
   expect(await readyAfter(traffic.release("good2"))).toEqual([]);
 });
 
-test("Recreate does not surge", async () => {
+test("Recreate does not surge", { tags: "main" }, async () => {
   const { traffic, readyAfter } = await playing(4, 3, { strategy: { type: "Recreate" } });
   expect(await readyAfter(traffic.release("good2"), 6000)).toEqual(["good2"]);
 });

@@ -1,4 +1,7 @@
-/** The adaptive buffer with all controllers and the allocation engine running. */
+/**
+ * The adaptive buffer with all controllers and the allocation engine running.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -26,7 +29,9 @@ async function busy(options = {}) {
   return { world, traffic };
 }
 
-test("grows between syncs until no request is refused, and reports its inputs in the status", async () => {
+test("grows between syncs until no request is refused, and reports its inputs in the status", {
+  tags: "main",
+}, async () => {
   const { world, traffic } = await autoscaled(1, { startMs: 2000, matchMs: 600_000 });
   await change(world, ADAPTIVE);
   await traffic.run(15_000);

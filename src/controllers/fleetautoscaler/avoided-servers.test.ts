@@ -1,4 +1,7 @@
-/** Autoscaled fleets, with all controllers, while allocation avoids some of their servers. */
+/**
+ * Autoscaled fleets, with all controllers, while allocation avoids some of their servers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -59,7 +62,9 @@ async function takeRoom(world: World) {
   return result.state === "Allocated" ? result.gameServer : expect.unreachable(result.state);
 }
 
-test("a fleet keeps its buffer beside a NotReady node, and shrinks when the node returns", async () => {
+test("a fleet keeps its buffer beside a NotReady node, and shrinks when the node returns", {
+  tags: "main",
+}, async () => {
   const { world, traffic } = await autoscaled(3, QUIET);
   await world.nodes.add("node-2");
   await setReady(world.api.client, "node-1", "False");

@@ -4,6 +4,7 @@ import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { deletionOrder } from "#rules/fleet/deletion-order.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases } from "#tests/random-cases.ts";
 import type { CapacityKind } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError, type Size } from "./decide-size.ts";
@@ -138,7 +139,7 @@ test("with mixed capacities and steady turnover, a fleet serves every request an
       expect({ asked, refused }).toEqual({ asked: 240, refused: 0 });
       expect(peak).toBeLessThan(max + largest);
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
 });
 
@@ -157,6 +158,6 @@ test("repeated decisions on an otherwise unchanged fleet converge", async () => 
       }
       expect.fail(`never at rest: ${sizes.join(", ")}`);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
 });

@@ -1,4 +1,7 @@
-/** Follows each kind of failure over several syncs, while it lasts and after it ends, and then a second time. */
+/**
+ * Follows each kind of failure over several syncs, while it lasts and after it ends, and then a second time.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";

@@ -1,4 +1,7 @@
-/** Each game sets the capacity of its map, and bursts of full matches take the Ready servers. */
+/**
+ * Each game sets the capacity of its map, and bursts of full matches take the Ready servers.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";

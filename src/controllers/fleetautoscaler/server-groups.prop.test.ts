@@ -9,6 +9,7 @@ import { isControlledBy } from "#api/meta/object.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
+import { cases } from "#tests/random-cases.ts";
 import { decideStatus } from "../gameserverset/decide-status.ts";
 import { batch, ChangingCaches, FLEET, OVERFLOW, SETS } from "../testing/changing-caches.ts";
 import {
@@ -94,6 +95,6 @@ test("groups hold the cached servers and give the same decisions, also after mis
         expect(decisions(view)).toEqual(decisions({ ...view, ...oneByOne(members) }));
       }
     }),
-    { numRuns: 40 },
+    { numRuns: cases(40) },
   );
 });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -37,14 +38,14 @@ async function open(policy: Omit<WasmPolicy, "from"> = {}, bytes: Uint8Array = p
 }
 
 describe("a Wasm module", () => {
-  test("is fetched once and reused for later reviews", async () => {
+  test("is fetched once and reused for later reviews", { tags: "main" }, async () => {
     const { reviewer, requests } = await open();
     expect(await reviewer.review(review, never)).toEqual({ uid: "", scale: true, replicas: 5 });
     expect(await reviewer.review(review, never)).toEqual({ uid: "", scale: true, replicas: 5 });
     expect(requests).toEqual(["GET /scaler.wasm"]);
   });
 
-  test("uses the policy's config and function name", async () => {
+  test("uses the policy's config and function name", { tags: "main" }, async () => {
     const config = { answer: '{"response":{"scale":true,"replicas":4}}' };
     expect(await (await open({ config })).reviewer.review(review, never)).toMatchObject({ replicas: 4 });
     const { reviewer } = await open({ function: "scaleNone" });
@@ -108,7 +109,7 @@ describe("a Wasm module", () => {
     expect(requests).toHaveLength(1);
   });
 
-  test("is terminated at once when the review is aborted", async () => {
+  test("is terminated at once when the review is aborted", { tags: "main" }, async () => {
     const { reviewer, clock } = await open({ function: "spin" });
     const abort = new AbortController();
     const refused = expect(reviewer.review(review, abort.signal)).rejects.toThrow("changed");

@@ -8,6 +8,7 @@ import { isDevelopment, isTerminal } from "#api/agones/gameserver/predicates.ts"
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { isControlledBy } from "#api/meta/object.ts";
+import { cases } from "#tests/random-cases.ts";
 import { decideHealth, decideSucceeded } from "./decide-health.ts";
 import { decideMigration, decideMissingPod, type PodVerdict } from "./decide-pod-health.ts";
 import { decideStep, type PodRules, type Step } from "./decide-step.ts";
@@ -36,7 +37,7 @@ const writesOf = ({ step, verdicts }: ReturnType<typeof decideAll>): readonly Ga
   ...verdicts.flatMap((verdict) => (verdict ? [verdict.gameServer] : [])),
 ];
 
-const RUNS = { numRuns: 3000 };
+const RUNS = { numRuns: cases(3000) };
 
 test("no snapshot throws, and a terminal state never changes", async () => {
   await fc.assert(

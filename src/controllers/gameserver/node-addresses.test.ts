@@ -1,4 +1,7 @@
-/** GameServers on a node whose addresses disappear, return or change. */
+/**
+ * GameServers on a node whose addresses disappear, return or change.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
@@ -65,7 +68,7 @@ describe("an address that is missing", () => {
     expect(await servers()).toEqual(before);
   });
 
-  test("is not replaced by an address that the node gained earlier", async () => {
+  test("is not replaced by an address that the node gained earlier", { tags: "main" }, async () => {
     const { rig, report, statesNow } = await open([PRIVATE, PUBLIC], STARTED);
     await report(PRIVATE, PUBLIC, OTHER);
     await report(PRIVATE, OTHER);
@@ -73,7 +76,7 @@ describe("an address that is missing", () => {
     expect(await statesNow()).toEqual(STARTED);
   });
 
-  test("ends an idle server after one minute, and one in use after five", async () => {
+  test("ends an idle server after one minute, and one in use after five", { tags: "main" }, async () => {
     const { rig, report, statesNow, addressesNow, servers } = await open([PRIVATE, PUBLIC], ["Scheduled", ...STARTED]);
     await report(PRIVATE);
     await rig.clock.advance(59_000);
@@ -89,7 +92,7 @@ describe("an address that is missing", () => {
     expect((await addressesNow())[0]).toBe(PRIVATE.address);
   });
 
-  test("gives a match that begins meanwhile the longer time", async () => {
+  test("gives a match that begins meanwhile the longer time", { tags: "main" }, async () => {
     const { rig, report, statesNow } = await open([PRIVATE, PUBLIC], ["Ready"]);
     await report(PRIVATE);
     await rig.clock.advance(50_000);
@@ -98,7 +101,7 @@ describe("an address that is missing", () => {
     expect(await statesNow()).toEqual(["Allocated"]);
   });
 
-  test("stays with a server that returns to Ready meanwhile", async () => {
+  test("stays with a server that returns to Ready meanwhile", { tags: "main" }, async () => {
     const { rig, report, servers } = await open([PRIVATE, PUBLIC], ["Allocated"]);
     const patch = { metadata: { annotations: { [LAST_ALLOCATED_ANNOTATION]: "2030-01-01T00:00:00Z" } } };
     await rig.api.client.patch(GAMESERVERS, "default", "allocated", { type: "merge", patch });

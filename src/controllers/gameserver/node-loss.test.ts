@@ -1,4 +1,7 @@
-/** GameServers on a node that stops reporting or is deleted. No kubelet updates or removes their Pods. */
+/**
+ * GameServers on a node that stops reporting or is deleted. No kubelet updates or removes their Pods.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
@@ -29,27 +32,32 @@ const LOSSES = [
   { message: "Node node-1 was deleted", lose: deleteNode },
 ];
 
-test.for(LOSSES)("$message: only its idle servers in a set become Unhealthy", async ({ message, lose }) => {
-  const rig = await GameServerRig.open();
-  await rig.addNode("node-2");
-  for (const name of ["ready", "allocated", "reserved"]) await rig.ready({}, inSet(name));
-  await rig.setState("Allocated", "allocated");
-  await rig.setState("Reserved", "reserved");
-  await rig.ready({}, { name: "standalone" });
-  await rig.create({}, inSet("elsewhere"));
-  await rig.bind("elsewhere", "node-2");
-  await rig.run("docker://1", "elsewhere");
+test.for(LOSSES)(
+  "$message: only its idle servers in a set become Unhealthy",
+  { tags: "main" },
+  async ({ message, lose }) => {
+    const rig = await GameServerRig.open();
+    await rig.addNode("node-2");
+    for (const name of ["ready", "allocated", "reserved"]) await rig.ready({}, inSet(name));
+    await rig.setState("Allocated", "allocated");
+    await rig.setState("Reserved", "reserved");
+    await rig.ready({}, { name: "standalone" });
+    await rig.create({}, inSet("elsewhere"));
+    await rig.bind("elsewhere", "node-2");
+    await rig.run("docker://1", "elsewhere");
 
-  await lose(rig);
-  expect(await rig.state("ready")).toBe("Unhealthy");
-  expect(rig.messages).toContain(message);
-  await rig.clock.advance(3_600_000);
-  const states = ["allocated", "reserved", "standalone", "elsewhere"].map((name) => rig.state(name));
-  expect(await Promise.all(states)).toEqual(["Allocated", "Reserved", "Ready", "Scheduled"]);
-});
+    await lose(rig);
+    expect(await rig.state("ready")).toBe("Unhealthy");
+    expect(rig.messages).toContain(message);
+    await rig.clock.advance(3_600_000);
+    const states = ["allocated", "reserved", "standalone", "elsewhere"].map((name) => rig.state(name));
+    expect(await Promise.all(states)).toEqual(["Allocated", "Reserved", "Ready", "Scheduled"]);
+  },
+);
 
 test.for(LOSSES)(
   "$message: an Allocated server becomes Unhealthy when its Pod's grace period is over",
+  { tags: "main" },
   async ({ lose }) => {
     const rig = await GameServerRig.open();
     await rig.ready({}, inSet());
@@ -63,7 +71,7 @@ test.for(LOSSES)(
   },
 );
 
-test("idle servers survive if their deleted node registers again", async () => {
+test("idle servers survive if their deleted node registers again", { tags: "main" }, async () => {
   const rig = await GameServerRig.open();
   await rig.ready({}, inSet());
   await rig.api.client.delete(NODES, "", "node-1");
@@ -73,7 +81,7 @@ test("idle servers survive if their deleted node registers again", async () => {
   expect(await rig.state()).toBe("Ready");
 });
 
-test("a server stays Allocated if its node returns during its Pod's grace period", async () => {
+test("a server stays Allocated if its node returns during its Pod's grace period", { tags: "main" }, async () => {
   const rig = await GameServerRig.open();
   await rig.ready({}, inSet());
   await rig.setState("Allocated");

@@ -1,4 +1,7 @@
-/** Pod statuses that Kubernetes can report for a moment while the game keeps running. */
+/**
+ * Pod statuses that Kubernetes can report for a moment while the game keeps running.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import type { ContainerStatus, PodStatus } from "#api/core/pod.ts";
 import { containerOf, GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
@@ -44,21 +47,21 @@ describe.each([true, false])("with SidecarContainers=%s, a match survives", (Sid
 });
 
 describe("without sidecar containers, a container that the runtime does not list", () => {
-  test("ends its match after 30 s", async () => {
+  test("ends its match after 30 s", { tags: "main" }, async () => {
     const rig = await inMatch(false);
     await rig.podStatus({ containerStatuses: [UNLISTED] });
     await rig.clock.advance(31_000);
     expect(await rig.state()).toBe("Unhealthy");
   });
 
-  test("ends its match as soon as another container takes its place", async () => {
+  test("ends its match as soon as another container takes its place", { tags: "main" }, async () => {
     const rig = await inMatch(false);
     await rig.podStatus({ containerStatuses: [UNLISTED] });
     await rig.podStatus({ containerStatuses: [containerOf({ running: {} }, "docker://2", LOST)] });
     expect(await rig.state()).toBe("Unhealthy");
   });
 
-  test("ends an idle server at once, so that no players are sent there", async () => {
+  test("ends an idle server at once, so that no players are sent there", { tags: "main" }, async () => {
     const rig = await GameServerRig.open({ gates: { SidecarContainers: false } });
     await rig.ready();
     await rig.podStatus({ containerStatuses: [UNLISTED] });

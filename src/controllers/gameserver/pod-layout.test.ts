@@ -1,4 +1,7 @@
-/** Pods outlive a change of `SidecarContainers`, as in a switch from Agones 1.55. */
+/**
+ * Pods outlive a change of `SidecarContainers`, as in a switch from Agones 1.55.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -54,7 +57,7 @@ describe.each([true, false])("a Pod whose sidecar is a regular container, with S
     });
   });
 
-  test("may restart its game while it starts, and not once it is Ready", async () => {
+  test("may restart its game while it starts, and not once it is Ready", { tags: "main" }, async () => {
     const { rig, takeOver } = await inherit([false, gate], "Scheduled");
     await takeOver();
     await rig.podStatus(exited());
@@ -67,7 +70,7 @@ describe.each([true, false])("a Pod whose sidecar is a regular container, with S
 
   // 0.6.0 recorded no container for a server that it took over while Scheduled.
   describe.each(["Ready", "Scheduled"] as const)("that was first taken over while %s", (state) => {
-    test("is never Ready again after a crash while no controller ran", async () => {
+    test("is never Ready again after a crash while no controller ran", { tags: "main" }, async () => {
       const { rig, takeOver, allocate } = await inherit([false, gate], state);
       await allocate();
       await rig.podStatus(restarted(AFTER));

@@ -1,4 +1,7 @@
-/** A webhook denies Pods without the status Forbidden, or is down. */
+/**
+ * A webhook denies Pods without the status Forbidden, or is down.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -43,7 +46,7 @@ async function open(replicas: number) {
 }
 
 describe.each([DENIED, DOWN])("$message", (refusal) => {
-  test("is named within seconds, for as long as it lasts", async () => {
+  test("is named within seconds, for as long as it lasts", { tags: "main" }, async () => {
     const { world, webhook, reports } = await open(1);
     webhook.refusal = () => refusal;
     await world.scale("arena", 2);
@@ -92,7 +95,7 @@ test("a long outage costs few requests, even if its message keeps changing, and 
   expect(await ready()).toHaveLength(3);
 });
 
-test("a new cause replaces the old one", async () => {
+test("a new cause replaces the old one", { tags: "main" }, async () => {
   const { world, webhook, reports } = await open(0);
   webhook.refusal = () => DOWN;
   await world.scale("arena", 1);

@@ -1,4 +1,7 @@
-/** An etcd restore brings back Pods that have ended, and the kubelet starts them as if they were new. */
+/**
+ * An etcd restore brings back Pods that have ended, and the kubelet starts them as if they were new.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -35,7 +38,7 @@ describe.each([true, false])("with SidecarContainers=%s", (SidecarContainers) =>
     return rig;
   }
 
-  test("a match whose Pod has started again ends, and does not count against its build", async () => {
+  test("a match whose Pod has started again ends, and does not count against its build", { tags: "main" }, async () => {
     const rig = await open();
     await allocate(rig);
     await report(rig, [NEW_IP]);
@@ -43,7 +46,7 @@ describe.each([true, false])("with SidecarContainers=%s", (SidecarContainers) =>
     expect([await rig.state(), storedEndReason(await rig.get())]).toEqual(["Unhealthy", "PodDeleted"]);
   });
 
-  test("a node's clock that is ahead ends no match, even if the Pod gains an address", async () => {
+  test("a node's clock that is ahead ends no match, even if the Pod gains an address", { tags: "main" }, async () => {
     const rig = await open();
     await allocate(rig);
     await report(rig, [...(await podIps(rig)), "fd00::9"], AFTER);
@@ -69,7 +72,7 @@ describe.each([true, false])("with SidecarContainers=%s", (SidecarContainers) =>
   });
 });
 
-test("a game that its restart policy has restarted keeps its server", async () => {
+test("a game that its restart policy has restarted keeps its server", { tags: "main" }, async () => {
   const rig = await GameServerRig.open({ gates: { SidecarContainers: true } });
   await rig.ready();
   await allocate(rig);

@@ -1,4 +1,7 @@
-/** Packing sends a set's new Pods to its fullest node, whether or not games start there. */
+/**
+ * Packing sends a set's new Pods to its fullest node, whether or not games start there.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { gkeAutopilot } from "#api/agones/cloud-product/gke-autopilot.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { nodePreference } from "#api/core/node-affinity.ts";
@@ -22,7 +23,9 @@ function failedOn(...names: string[]) {
   return nodes;
 }
 
-test("one server at a time tries a node again, and a node without further failures is forgotten", () => {
+test("one server at a time tries a node again, and a node without further failures is forgotten", {
+  tags: "main",
+}, () => {
   const nodes = failedOn("a", "b");
   const at = (seconds: number) =>
     nodes
@@ -34,27 +37,29 @@ test("one server at a time tries a node again, and a node without further failur
   expect([20, 25, 25, 120, 120].map(at)).toEqual(["b,a", "a", "b,a", "", ""]);
 });
 
-test("a Ready server clears its node, unless games fail there after Ready", () => {
+test("a Ready server clears its node, unless games fail there after Ready", { tags: "main" }, () => {
   const nodes = failedOn("a");
   nodes.onFailed(on("b"), failure(0, true));
   for (const name of ["a", "b"]) nodes.onReady(on(name));
   expect(nodes.forBatch(1, 0).flat()).toEqual(["b"]);
 });
 
-test("if every node is avoided, those that do not fail again are cleared", () => {
+test("if every node is avoided, those that do not fail again are cleared", { tags: "main" }, () => {
   const nodes = failedOn("good", "bad-1", "bad-2");
   for (const name of ["bad-1", "bad-2"]) nodes.onFailed(on(name, "good,bad-1,bad-2"), failure(6000));
   expect(nodes.forBatch(1, 6000).flat()).toEqual(["bad-1", "bad-2"]);
 });
 
-test("no node is avoided after a failure without a node, or once a steered server fits nowhere", () => {
+test("no node is avoided after a failure without a node, or once a steered server fits nowhere", {
+  tags: "main",
+}, () => {
   expect(failedOn("").forBatch(1, 0).flat()).toEqual([]);
   const nodes = failedOn("a");
   nodes.withdraw([on("", "a")]);
   expect(nodes.forBatch(1, 0).flat()).toEqual([]);
 });
 
-test("an outage on many nodes keeps the list short", () => {
+test("an outage on many nodes keeps the list short", { tags: "main" }, () => {
   const avoided = failedOn(...Array.from({ length: 1000 }, (_, index) => `node-${index}`))
     .forBatch(1, 0)
     .flat();
@@ -103,7 +108,7 @@ describe("while a node omits its external address", () => {
     return opened;
   }
 
-  test("new servers go to another node, until the address returns", async () => {
+  test("new servers go to another node, until the address returns", { tags: "main" }, async () => {
     const { world, traffic } = await open();
     const avoided = async () => {
       await traffic.idle(5000);

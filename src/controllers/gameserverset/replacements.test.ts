@@ -1,4 +1,7 @@
-/** Replacement of marked servers, with all controllers running. */
+/**
+ * Replacement of marked servers, with all controllers running.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
@@ -19,7 +22,9 @@ const living = async (world: World) => (await world.servers()).filter((server) =
 const markedIdle = async (world: World) =>
   inState(await living(world), "Ready").filter(({ metadata }) => metadata.annotations?.["stadion.dev/replace"]);
 
-test("every marked server is replaced within the surge and without reducing Ready, across a restart", async () => {
+test("every marked server is replaced within the surge and without reducing Ready, across a restart", {
+  tags: "main",
+}, async () => {
   const world = await withFleet(fleetOf("arena", 8));
   await mark(world, await world.servers());
   for (let turn = 0; turn < 100; turn++) {

@@ -1,4 +1,7 @@
-/** The requests that a set sends: creation with host ports, and the pace of status writes. */
+/**
+ * The requests that a set sends: creation with host ports, and the pace of status writes.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -36,7 +39,7 @@ function freePorts({ ports }: LateCache): number {
   return free;
 }
 
-test("a fleet's server takes four requests to become Ready", async () => {
+test("a fleet's server takes four requests to become Ready", { tags: "main" }, async () => {
   const counts: Record<string, number> = {};
   await withFleet(fleetOf("arena", 5), {
     wrapClient: (client) =>
@@ -49,7 +52,9 @@ test("a fleet's server takes four requests to become Ready", async () => {
   expect(counts).toEqual({ "create gameservers": 5, "create pods": 5, "update gameservers": 10 });
 });
 
-test("servers get distinct ports although the cache shows none of them, and any beyond the range wait for allocation", async () => {
+test("servers get distinct ports although the cache shows none of them, and any beyond the range wait for allocation", {
+  tags: "main",
+}, async () => {
   const cache = await withLateCache(createGameServerSetController);
   cache.hide(GAMESERVERS.plural);
   await createSet(cache, 102);
@@ -58,7 +63,7 @@ test("servers get distinct ports although the cache shows none of them, and any 
   expect(inState(await servers(cache), "PortAllocation").map(hostPortOf)).toEqual([undefined, undefined]);
 });
 
-test("Passthrough and TCPUDP ports pass admission", async () => {
+test("Passthrough and TCPUDP ports pass admission", { tags: "main" }, async () => {
   const cache = await withLateCache(createGameServerSetController);
   const ports = [
     { name: "a", portPolicy: "Passthrough" as const },
@@ -71,7 +76,9 @@ test("Passthrough and TCPUDP ports pass admission", async () => {
   expect(freePorts(cache)).toBe(98);
 });
 
-test("a server without a set, or with a port left unassigned, still may not specify a dynamic host port", async () => {
+test("a server without a set, or with a port left unassigned, still may not specify a dynamic host port", {
+  tags: "main",
+}, async () => {
   const cache = await withLateCache(createGameServerSetController);
   await createSet(cache, 1);
   const { metadata, spec, ...rest } = (await servers(cache))[0] as GameServer;

@@ -1,6 +1,6 @@
 /**
  * Sets are scaled, deleted and created again while their creations fail or arrive late, and while the watch lags.
- * `SET_PORT_RUNS=500 npm test -- reserved-ports.prop` tries more cases.
+ * `STADION_CASES=40 npm test -- reserved-ports.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -11,9 +11,10 @@ import { statusError, unlessNotFound } from "#api/meta/status.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { gameServer, gameServerSpec } from "#tests/cli-harness/command-line.ts";
 import { withLateCache } from "#tests/controller-harness/late-cache.ts";
+import { cases, IS_LONG_SEARCH } from "#tests/random-cases.ts";
 import { createGameServerSetController } from "./controller.ts";
 
-const RUNS = Number(process.env.SET_PORT_RUNS ?? 12);
+const RUNS = cases(12);
 const RANGE = { min: 7000, max: 7002 };
 /** Longer than the API server lets a request take. */
 const LATE_MS = 70_000;
@@ -100,6 +101,6 @@ test("a reserved port goes to one server, and is free again once its set and ser
       for (let port = RANGE.min; port <= RANGE.max; port++)
         assert(ports.reserve(gameServer(`last-${port}`), "last"), "a port was never released");
     }),
-    { numRuns: RUNS, endOnFailure: !process.env.SET_PORT_RUNS },
+    { numRuns: RUNS, endOnFailure: !IS_LONG_SEARCH },
   );
 });

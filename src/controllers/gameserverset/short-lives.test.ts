@@ -1,4 +1,7 @@
-/** Servers that end without a match. */
+/**
+ * Servers that end without a match.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
@@ -39,7 +42,7 @@ test.each<[string, Script, number]>([
   ["shut down just after Ready", quits, 3000],
   ["start slowly, then shut down", { 30: "Ready", 31: "Ready", 32: "Shutdown" }, 3000],
   ["start slowly, then crash", { 30: "Ready", 31: "Ready", 32: "Unhealthy" }, 60_000],
-])("servers that always %s back off, but not the first time", (_, script, leastMs) => {
+])("servers that always %s back off, but not the first time", { tags: "main" }, (_, script, leastMs) => {
   const delays = delaysAfter(repeated(script));
   expect(delays[0]).toBe(0);
   expect(delays.at(-1)).toBeGreaterThan(leastMs);
@@ -49,7 +52,7 @@ test.each<[string, Script]>([
   ["recycle themselves after 10 idle seconds", { 1: "Ready", 11: "Shutdown" }],
   ["host a very short match", { 1: "Ready", 2: "Allocated", 3: "Shutdown" }],
   ["return to Ready before they shut down", { 1: "Ready", 2: "Allocated", 3: "Ready", 4: "Shutdown" }],
-])("servers that %s cause no back-off, and end one", (_, script) => {
+])("servers that %s cause no back-off, and end one", { tags: "main" }, (_, script) => {
   expect(Math.max(...delaysAfter(repeated(script)))).toBe(0);
   expect(Math.max(...delaysAfter(repeated(script).flatMap((each) => [each, quits])))).toBe(0);
   expect(delaysAfter([...repeated(quits), script, quits]).slice(-2)).toEqual([0, 0]);
@@ -65,13 +68,13 @@ function afterShortLives(end: (server: GameServer) => GameServer, others: readon
   return failures;
 }
 
-test("new servers that Stadion shuts down itself cause no back-off", () => {
+test("new servers that Stadion shuts down itself cause no back-off", { tags: "main" }, () => {
   expect(afterShortLives((server) => endedBy(server, "Shutdown", "NodeLeaving")).pauseMs).toBeUndefined();
 });
 
 const shutDown = (server: GameServer): GameServer => ({ ...server, status: { state: "Shutdown" } });
 
-test("a server from before the short lives neither ends the back-off nor asks for a pass", () => {
+test("a server from before the short lives neither ends the back-off nor asks for a pass", { tags: "main" }, () => {
   const earlier = [buildGameServer("earlier", "Ready")];
   const failures = afterShortLives(shutDown, earlier);
   failures.observe(earlier, 60_000);

@@ -1,4 +1,7 @@
-/** Releases of a fleet that launches on allocation. */
+/**
+ * Releases of a fleet that launches on allocation.
+ * @module-tag extra
+ */
 
 import { expect, test } from "vitest";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
@@ -22,6 +25,7 @@ const options = { spec, turnMs: 1000 };
 
 test.each([1, 4])(
   "a fleet of %i keeps serving while one server, which is never Ready, tests a release",
+  { tags: "main" },
   async (size) => {
     const { world, traffic } = await fixed(size, options);
     await traffic.release("good2");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -29,7 +30,9 @@ async function allocate(world: World, skewMs = 0) {
   );
 }
 
-test("maxAllocatedSeconds warns and then ends a match, counting from its first allocation despite a slow allocator clock", async () => {
+test("maxAllocatedSeconds warns and then ends a match, counting from its first allocation despite a slow allocator clock", {
+  tags: "main",
+}, async () => {
   const world = await open({ maxAllocatedSeconds: 100 });
   await allocate(world, -3_600_000);
   await pass(world, 50);
@@ -59,7 +62,9 @@ test("maxAllocatedSeconds applies across a restart, and does not end a match ear
   expect(reasons(world)).toEqual(["MaxAllocatedSeconds"]);
 });
 
-test("a server that returns to Ready loses its drain warning, and its next match gets the full maxAllocatedSeconds", async () => {
+test("a server that returns to Ready loses its drain warning, and its next match gets the full maxAllocatedSeconds", {
+  tags: "main",
+}, async () => {
   const world = await open({ maxAllocatedSeconds: 100 });
   await allocate(world);
   await pass(world, 95);

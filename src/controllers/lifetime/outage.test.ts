@@ -1,4 +1,7 @@
-/** Lifetime limits against a real SDK session, which may hold acknowledged calls when a limit passes. */
+/**
+ * Lifetime limits against a real SDK session, which may hold acknowledged calls when a limit passes.
+ * @module-tag extra
+ */
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -97,7 +100,7 @@ const OUTAGES: Record<string, (rig: Rig, during: () => Promise<unknown>) => Prom
 };
 
 describe.each(Object.entries(OUTAGES))("when a limit passes while %s", (_, outage) => {
-  test("an acknowledged Ready() wins over maxStartingSeconds", async () => {
+  test("an acknowledged Ready() wins over maxStartingSeconds", { tags: "main" }, async () => {
     const rig = await withServer({ maxStartingSeconds: 20 });
     const sdk = await rig.startSdkServer();
     await outage(rig, () => rig.call(sdk.ready()));
@@ -120,7 +123,7 @@ describe.each(Object.entries(OUTAGES))("when a limit passes while %s", (_, outag
     expect(await rig.outcome()).toBe(state);
   });
 
-  test("an acknowledged Ready() wins over maxAllocatedSeconds", async () => {
+  test("an acknowledged Ready() wins over maxAllocatedSeconds", { tags: "main" }, async () => {
     const rig = await withServer({ maxAllocatedSeconds: 20 });
     const sdk = await rig.startSdkServer();
     await rig.call(sdk.allocate());
@@ -212,7 +215,7 @@ test("allocations of a shared server, which remove the check, do not postpone it
   expect(await outcome()).toBe("MaxAllocatedSeconds");
 });
 
-test("a server that has no node ends at its limit", async () => {
+test("a server that has no node ends at its limit", { tags: "main" }, async () => {
   const { pass, outcome } = await withServer({ maxStartingSeconds: 20 }, "unschedulable");
   await pass(21);
   expect(await outcome()).toBe("MaxStartingSeconds");

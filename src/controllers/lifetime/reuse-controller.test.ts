@@ -1,4 +1,7 @@
-/** The reuse controller alone. The tests act as the set, the games and their SDK servers. */
+/**
+ * The reuse controller alone. The tests act as the set, the games and their SDK servers.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { REPLACE_ANNOTATION, SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
@@ -90,7 +93,7 @@ describe("a restart", () => {
     [[1000], 10_000],
     [[20_000, 1000], 30_000],
     [[20_000, ...Array(8).fill(1000)], 10_000],
-  ])("after first starts of %j ms may take %i ms", async (startsMs, limitMs) => {
+  ])("after first starts of %j ms may take %i ms", { tags: "main" }, async (startsMs, limitMs) => {
     const { start, allocate, reset, stateAfter, get } = await open();
     for (const [index, ms] of startsMs.entries()) await start(`s${index}`, ms);
     await allocate("s0");
@@ -99,7 +102,7 @@ describe("a restart", () => {
     expect(storedEndReason(await get("s0"))).toBe("SlowRestart");
   });
 
-  test("may take longer than the minimum if the controller has seen no first start", async () => {
+  test("may take longer than the minimum if the controller has seen no first start", { tags: "main" }, async () => {
     const { create, allocate, reset, stateAfter } = await open();
     await create("a", (server) => withState(server, "Ready"));
     await allocate("a");
@@ -107,7 +110,7 @@ describe("a restart", () => {
     expect([await stateAfter("a", 30_000), await stateAfter("a", 35_000)]).toEqual(["Scheduled", "Shutdown"]);
   });
 
-  test("gets no extra time because a new Pod waited for its image", async () => {
+  test("gets no extra time because a new Pod waited for its image", { tags: "main" }, async () => {
     const { clock, create, addPod, become, allocate, reset, stateAfter } = await open();
     await create("a");
     await clock.advance(600_000);
@@ -119,7 +122,7 @@ describe("a restart", () => {
     expect([await stateAfter("a", 59_000), await stateAfter("a", 30_000)]).toEqual(["Scheduled", "Shutdown"]);
   });
 
-  test("gets its whole time again after an API outage", async () => {
+  test("gets its whole time again after an API outage", { tags: "main" }, async () => {
     const { clock, outage, restart, stateAfter } = await open();
     await restart("a");
     outage.fault = { type: "refuse" };

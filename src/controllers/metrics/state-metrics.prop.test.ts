@@ -11,6 +11,7 @@ import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import { nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { isClosedToBackfills } from "#rules/match/marks.ts";
 import { countSeats, seatHolds } from "#rules/match/seats.ts";
+import { cases } from "#tests/random-cases.ts";
 import { fillOf } from "../fleetautoscaler/decide-avoided.ts";
 import { batch, ChangingCaches } from "../testing/changing-caches.ts";
 import { NodeOccupancy } from "./game-server-samples.ts";
@@ -106,6 +107,6 @@ test("a scrape lists no servers, and equals a recount, also after missed events"
         expect([list.mock.calls, byIndex.mock.calls]).toEqual([[], []]);
       }
     }),
-    { numRuns: 30 },
+    { numRuns: cases(30) },
   );
 });

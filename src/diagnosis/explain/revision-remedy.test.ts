@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -6,7 +7,10 @@ import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { controllerReference } from "#api/meta/object.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
+
+useEmptyFolder();
 
 async function setUp() {
   const { run, client, dataDir } = await openCommandLine();

@@ -1,10 +1,14 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { matchSuffix } from "#rules/match/seats.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import type { FoundMatch } from "../ends/find-match.ts";
 import { warningsOfMatch } from "./warnings.ts";
+
+useEmptyFolder();
 
 /** As the SDK server of 0.6.0 records it. */
 const READY = "Ready() does not end a launched game's match. To end it, call Shutdown() or exit.";
@@ -50,7 +54,7 @@ test("why, run and rollout status show the latest warnings of the current revisi
   expect(JSON.parse((await run("why arena -o json")).out)).not.toHaveProperty("stopWarnings");
 });
 
-test("a game's exit belongs only to its own match", async () => {
+test("a game's exit belongs only to its own match", { tags: "main" }, async () => {
   const { client, warn } = await open();
   await warn("reused", "GameExited", "exited", 4);
   const during = async (start: number, end?: number) => {
@@ -60,7 +64,7 @@ test("a game's exit belongs only to its own match", async () => {
   expect([await during(1, 2), await during(3, 5), await during(3), await during(4)]).toEqual([0, 1, 1, 0]);
 });
 
-test("a seat that UpdateList lost belongs only to its own match", async () => {
+test("a seat that UpdateList lost belongs only to its own match", { tags: "main" }, async () => {
   const { client, run, warn } = await open();
   await warn("lobby", "UpdateListWithSeats", `first ${matchSuffix("uid/12")}`, 1);
   await warn("lobby", "UpdateListWithSeats", `second ${matchSuffix("uid/123")}`, 2);

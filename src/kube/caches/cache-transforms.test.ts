@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -11,7 +12,7 @@ const objectOf = (owner: string, name: string, spec: unknown): KubeObject & { sp
   spec,
 });
 
-test("objects of one owner share their template, even when owners alternate", () => {
+test("objects of one owner share their template, even when owners alternate", { tags: "main" }, () => {
   const share = shareEqualParts<ReturnType<typeof objectOf>>();
   const [first, , second] = ["a", "b", "a"].map(
     (owner, port) => share(objectOf(owner, `${port}`, { port, template: { images: [owner] } })).spec,
@@ -45,7 +46,7 @@ test("sharing changes neither its input nor the value of any object", async () =
   );
 });
 
-test("deep nesting does not overflow the stack", () => {
+test("deep nesting does not overflow the stack", { tags: "main" }, () => {
   const nested = () => JSON.parse(`${"[".repeat(50_000)}${"]".repeat(50_000)}`);
   const share = shareEqualParts();
   share(objectOf("a", "first", nested()));

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -16,7 +17,7 @@ const plugin = (script: string): ExecPlugin => ({
 });
 const returning = (status: string): ExecPlugin => plugin(`JSON.stringify({ status: ${status} })`);
 
-test("a token is reused until it expires, and concurrent requests share one renewal", async () => {
+test("a token is reused until it expires, and concurrent requests share one renewal", { tags: "main" }, async () => {
   const clock = new FakeClock(0);
   const { token } = await execCredentials(
     returning('{ token: crypto.randomUUID(), expirationTimestamp: "1970-01-01T00:01:00Z" }'),

@@ -1,6 +1,6 @@
 /**
  * Random changes, broken and silent watches, outages, compactions and etcd restores, against the states that the server really had.
- * `INFORMER_RUNS=5000 npm test -- shared-informer.prop` tries more cases.
+ * `STADION_CASES=20 npm test -- shared-informer.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -9,6 +9,7 @@ import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.
 import { statusError } from "#api/meta/status.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { cases } from "#tests/random-cases.ts";
 import { createClient } from "../api-client.ts";
 import { type Fault, withFaults } from "../testing/fault-injection.ts";
 import { TinyServer } from "../testing/tiny-server.ts";
@@ -17,7 +18,7 @@ import { TransportError } from "../transport/transport.ts";
 import type { InformerHandler } from "./informer.ts";
 import { createInformer } from "./shared-informer.ts";
 
-const RUNS = Number(process.env.INFORMER_RUNS ?? 300);
+const RUNS = cases(300);
 /** Longer than the longest backoff and a list. */
 const RECOVERY_MS = 30_000;
 const COLORS = ["red", "blue"];

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -49,7 +50,7 @@ const json = (response: ServerResponse, code: number, text: string) =>
   response.writeHead(code, { "content-type": "application/json" }).end(text);
 const get = { method: "GET", path: "/x" } as const;
 
-test("calls onResponse with the status code of successful responses only", async () => {
+test("calls onResponse with the status code of successful responses only", { tags: "main" }, async () => {
   const transport = await serve((request, response) => json(response, request.url === "/x" ? 201 : 404, "{}"));
   const codes: number[] = [];
   const onResponse = (code: number) => void codes.push(code);
@@ -58,7 +59,9 @@ test("calls onResponse with the status code of successful responses only", async
   expect(codes).toEqual([201]);
 });
 
-test("connects over a Unix socket, preserves int64 values in both directions, and sends the token", async () => {
+test("connects over a Unix socket, preserves int64 values in both directions, and sends the token", {
+  tags: "main",
+}, async () => {
   const socketPath = socketInFolder();
   const seen: unknown[] = [];
   await listen(async (request, response) => {
@@ -89,13 +92,13 @@ test("connects over a Unix socket, preserves int64 values in both directions, an
   ]);
 });
 
-test("turns a Status response into a StatusError", async () => {
+test("turns a Status response into a StatusError", { tags: "main" }, async () => {
   const { status } = conflict("", "pods", "p", "stale");
   const transport = await serve((_request, response) => json(response, 409, JSON.stringify(status)));
   await expect(transport.exchange(get)).rejects.toMatchObject({ code: "Conflict", status });
 });
 
-test("turns a proxy's error page into a StatusError based on its code", async () => {
+test("turns a proxy's error page into a StatusError based on its code", { tags: "main" }, async () => {
   const transport = await serve((_request, response) => response.writeHead(503).end("<html>"));
   await expect(transport.exchange(get)).rejects.toMatchObject({ code: "ServiceUnavailable", status: { code: 503 } });
 });

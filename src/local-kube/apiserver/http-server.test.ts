@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
@@ -71,21 +72,21 @@ describe("authentication", () => {
     ["an Origin with another loopback port", { ...bearer, origin: "http://127.0.0.1:1" }, 403, "Forbidden"],
     ["an opaque origin", { ...bearer, origin: "null" }, 403, "Forbidden"],
     ["impersonation", { ...bearer, "impersonate-user": "root" }, 403, "Forbidden"],
-  ])("refuses %s with a Status", async (_name, headers, status, reason) => {
+  ])("refuses %s with a Status", { tags: "main" }, async (_name, headers, status, reason) => {
     const listener = await openHttpListener();
     const reply = await send(listener, { headers });
     expect(reply.status).toBe(status);
     expect(reply.body).toMatchObject({ kind: "Status", apiVersion: "v1", status: "Failure", reason, code: status });
   });
 
-  it("accepts the token with any loopback host name", async () => {
+  it("accepts the token with any loopback host name", { tags: "main" }, async () => {
     const listener = await openHttpListener();
     expect((await send(listener, { headers: bearer })).status).toBe(200);
     expect((await send(listener, { headers: { ...bearer, host: `localhost:${listener.port}` } })).status).toBe(200);
     expect((await send(listener, { headers: { ...bearer, host: "[::1]", origin: "http://[::1]" } })).status).toBe(200);
   });
 
-  it("needs no token on the Unix socket, but still checks the origin", async () => {
+  it("needs no token on the Unix socket, but still checks the origin", { tags: "main" }, async () => {
     const listener = await openHttpListener();
     expect((await send(listener, { socketPath: listener.socketPath })).status).toBe(200);
     const foreign = await send(listener, {
@@ -96,7 +97,7 @@ describe("authentication", () => {
   });
 });
 
-it("survives clients that do not finish a TLS handshake", async () => {
+it("survives clients that do not finish a TLS handshake", { tags: "main" }, async () => {
   const listener = await openHttpListener();
   const certificate = await selfSignedCertificate({
     commonName: "test",

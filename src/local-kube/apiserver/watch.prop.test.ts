@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
+import { cases } from "#tests/random-cases.ts";
 import { startTestServer, type TestServer } from "./testing/test-server.ts";
 
 const NAMESPACES = ["default", "kube-system"];
@@ -95,7 +96,7 @@ it("a client that lists and then watches ends with the server's state, for every
         expect(await followed).toEqual((await listed(server, query.slice(1))).state);
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 
@@ -120,6 +121,6 @@ it("the pages of a list add up to the snapshot taken for the first page", { time
         expect(paged).toEqual(whole);
       },
     ),
-    { numRuns: 40 },
+    { numRuns: cases(40) },
   );
 });

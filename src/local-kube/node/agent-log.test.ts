@@ -1,4 +1,7 @@
-/** Logs of a real process across a restart of the node agent. */
+/**
+ * Logs of a real process across a restart of the node agent.
+ * @module-tag extra
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

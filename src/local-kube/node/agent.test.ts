@@ -1,4 +1,7 @@
-/** Tests the whole agent with real processes and an in-memory cluster. */
+/**
+ * Tests the whole agent with real processes and an in-memory cluster.
+ * @module-tag extra
+ */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -141,7 +144,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     });
   });
 
-  test("registers its node, lists the limits it cannot enforce, and renews its lease", async () => {
+  test("registers its node, lists the limits it cannot enforce, and renews its lease", { tags: "main" }, async () => {
     await start();
     await eventually(() => expect(cluster.find(LEASES, "kube-node-lease/node")?.spec?.holderIdentity).toBe("node"));
     expect(cluster.find(NODES, "node")).toMatchObject({
@@ -160,7 +163,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     });
   });
 
-  test("passes ports, handler variables and downward API fields to a container", async () => {
+  test("passes ports, handler variables and downward API fields to a container", { tags: "main" }, async () => {
     await start({ environmentFor: () => ({ STADION_PORT_GAME: "7001" }) });
     await create(
       {
@@ -217,7 +220,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     });
   });
 
-  test("reports the exit code and last output of a game that exits at once", async () => {
+  test("reports the exit code and last output of a game that exits at once", { tags: "main" }, async () => {
     await start();
     await create({ containers: [game("echo cannot bind >&2; exit 4")] });
     await phase("Failed");
@@ -247,7 +250,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     expect(gameStatus()?.state?.terminated?.exitCode).toBe(143);
   });
 
-  test("stops a deleted pod gracefully and removes its processes and files", async () => {
+  test("stops a deleted pod gracefully and removes its processes and files", { tags: "main" }, async () => {
     await start();
     await create({
       initContainers: [sdk],

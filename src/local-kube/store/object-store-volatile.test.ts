@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, test } from "vitest";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -18,7 +19,7 @@ async function open(faults: MemoryStoreFaults = {}, rings?: Record<string, { lim
 }
 
 describe("volatile collections", () => {
-  test("complete writes and notify watchers without waiting for a slow disk", async () => {
+  test("complete writes and notify watchers without waiting for a slow disk", { tags: "main" }, async () => {
     const clock = new FakeClock();
     const store = new MemoryStore({ beforeCommit: () => clock.sleep(50) });
     const volatile = (collection: string) => collection === leases;
@@ -40,7 +41,7 @@ describe("volatile collections", () => {
     await durable;
   });
 
-  test("persist the latest state of each object with the next batch", async () => {
+  test("persist the latest state of each object with the next batch", { tags: "main" }, async () => {
     const { store, put } = await open();
     for (let renewal = 1; renewal <= 3; renewal++) await put(leases, "ns/l", renewal);
     expect(store.rows.size).toBe(0);
@@ -49,7 +50,9 @@ describe("volatile collections", () => {
     expect(JSON.parse(new TextDecoder().decode(row?.value)).spec).toBe(3);
   });
 
-  test("are flushed after a second without other writes, and again after a failed commit", async () => {
+  test("are flushed after a second without other writes, and again after a failed commit", {
+    tags: "main",
+  }, async () => {
     let refuse = true;
     const { clock, store, put } = await open({
       beforeCommit: () => {
@@ -75,7 +78,7 @@ describe("volatile collections", () => {
 });
 
 describe("the event ring buffer", () => {
-  test("keeps the most recently written events and sends DELETED for evicted ones", async () => {
+  test("keeps the most recently written events and sends DELETED for evicted ones", { tags: "main" }, async () => {
     const { objects, put } = await open({}, { "/events": { limit: 3, ttlMs: 3_600_000 } });
     const changes = objects.watch("/events", { since: 0, signal: AbortSignal.timeout(10_000) })[Symbol.asyncIterator]();
     for (const key of ["a/1", "a/2", "a/3", "a/1", "a/4"]) await put("/events", key);

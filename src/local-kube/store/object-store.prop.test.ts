@@ -1,7 +1,7 @@
 /**
  * Random concurrent writes, watchers that come and go, disk failures and restarts on the real database, against a model that
  * knows only what the store's callers were told.
- * `STORE_RUNS=2000 npm test -- object-store.prop` tries more cases, and shrinks one that fails.
+ * `STADION_CASES=80 npm test -- object-store.prop` tries more cases, and shrinks one that fails.
  */
 import assert from "node:assert/strict";
 import { existsSync, mkdtempDisposableSync } from "node:fs";
@@ -14,11 +14,12 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { cases, IS_LONG_SEARCH } from "#tests/random-cases.ts";
 import { type ObjectStore, openObjectStore } from "./object-store.ts";
 import type { Change, Mutation, StoredObject } from "./objects.ts";
 import { FaultyDisk, inThisThread, inWorker, type OpenStore } from "./testing/faulty-disk.ts";
 
-const RUNS = Number(process.env.STORE_RUNS ?? 25);
+const RUNS = cases(25);
 /** The crashes are simulated, so waiting for a real disk would show nothing more. */
 const PARENT = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 const HISTORY = 4;
@@ -406,7 +407,7 @@ const holds = (openStore: OpenStore, numRuns: number) =>
       using home = mkdtempDisposableSync(join(PARENT, "stadion-store-"));
       await new Model(home.path, openStore).run(steps);
     }),
-    { numRuns, plugins: [fc.unbiased()], endOnFailure: RUNS < 100 },
+    { numRuns, plugins: [fc.unbiased()], endOnFailure: !IS_LONG_SEARCH },
   );
 
 const timeout = 60_000 + RUNS * 1000;

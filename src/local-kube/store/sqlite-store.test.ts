@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -42,7 +43,9 @@ const codeOf = (opening: Promise<Store>): Promise<unknown> =>
   );
 
 describe("openSqliteStore", () => {
-  test("keeps rows, their bytes and their revisions over a restart, and forgets deleted ones", async () => {
+  test("keeps rows, their bytes and their revisions over a restart, and forgets deleted ones", {
+    tags: "main",
+  }, async () => {
     const folder = newFolder();
     const first = await open(folder);
     expect(await rowsOf(first)).toEqual([]);
@@ -76,7 +79,9 @@ describe("openSqliteStore", () => {
     expect(await rowsOf(await open(folder))).toEqual(writes);
   });
 
-  test("reopens with a firstRevision above the revisionHeadroom that the previous run could have used", async () => {
+  test("reopens with a firstRevision above the revisionHeadroom that the previous run could have used", {
+    tags: "main",
+  }, async () => {
     const folder = newFolder();
     const first = await open(folder);
     const ahead = first.firstRevision + revisionHeadroom - 1;
@@ -95,7 +100,7 @@ describe("openSqliteStore", () => {
     expect(statSync(folder).mode & 0o777).toBe(0o700);
   });
 
-  test("refuses a folder that is open already, naming it", async () => {
+  test("refuses a folder that is open already, naming it", { tags: "main" }, async () => {
     const folder = newFolder();
     await open(folder);
     await expect(open(folder)).rejects.toMatchObject({

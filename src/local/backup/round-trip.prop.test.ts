@@ -1,6 +1,6 @@
 /**
  * Backs up and restores data folders that operators have set up in different ways, and compares what a user would miss.
- * `BACKUP_RUNS=200 npm test -- backup/round-trip` tries more combinations.
+ * `STADION_CASES=100 npm test -- backup/round-trip` tries more combinations.
  */
 import {
   chmodSync,
@@ -28,13 +28,14 @@ import { SqliteDatabase } from "#local-kube/store/sqlite-database.ts";
 import { createCertificate } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
+import { cases, IS_LONG_SEARCH } from "#tests/random-cases.ts";
 import { allocatorTls } from "../control-plane/allocator-certificates.ts";
 import { apiCertificate } from "../control-plane/api-certificate.ts";
 import { apiToken } from "../control-plane/api-token.ts";
 import { openDataFolder } from "../data-folder.ts";
 import { backUp, restore } from "./backup.ts";
 
-const RUNS = Number(process.env.BACKUP_RUNS ?? 2);
+const RUNS = cases(2);
 /** Waiting for a real disk would show nothing more. */
 const PARENT = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 const IMAGE_MAP = "/configmaps/kube-system/stadion-images";
@@ -270,7 +271,7 @@ test.each(ALL)("a restore loses nothing of a data folder with %s", { tags: ["lin
 test("a restore loses nothing of a data folder with several of these", { tags: "linux", timeout }, async () => {
   await roundTrip(ALL.filter((name) => name !== "no mTLS"));
   await roundTrip(["no trusted CA"]);
-  const options = { numRuns: RUNS, plugins: [fc.unbiased()], endOnFailure: RUNS < 100 };
+  const options = { numRuns: RUNS, plugins: [fc.unbiased()], endOnFailure: !IS_LONG_SEARCH };
   await fc.assert(fc.property(fc.subarray(ALL), roundTrip), options);
 });
 

@@ -1,4 +1,7 @@
-/** The batch client and server, over the socket of a real API server. */
+/**
+ * The batch client and server, over the socket of a real API server.
+ * @module-tag extra
+ */
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -35,7 +38,7 @@ async function connect(around = (send: () => Promise<JsonValue>) => send()) {
 const named = (...names: readonly string[]) => names.map((name) => ({ metadata: { name } }));
 
 describe("writes in the same event loop turn", () => {
-  it("are sent as one request, and each gets its own response or error", async () => {
+  it("are sent as one request, and each gets its own response or error", { tags: "main" }, async () => {
     const { plain, sent, together, stored } = await connect();
     for (const name of ["patched", "stale", "deleted"]) await plain.exchange(create(name));
     const answers = await together([
@@ -63,7 +66,7 @@ describe("writes in the same event loop turn", () => {
     expect(await stored()).toMatchObject(named("new", "patched", "stale"));
   });
 
-  it("keep all digits of a 64-bit integer", async () => {
+  it("keep all digits of a 64-bit integer", { tags: "main" }, async () => {
     const { together } = await connect();
     const spec = { containers: [{ name: "a", image: "a" }], terminationGracePeriodSeconds: 2n ** 63n - 1n };
     const pod = {
@@ -87,13 +90,13 @@ describe("writes in the same event loop turn", () => {
     ["a long body", create("a", { a: "x".repeat(9000) })],
     ["a query", { ...create("a"), query: { dryRun: "All" } }],
     ["a request with an abort signal", { ...create("a"), signal: new AbortController().signal }],
-  ])("are not batched for %s", async (_what, request) => {
+  ])("are not batched for %s", { tags: "main" }, async (_what, request) => {
     const { sent, together } = await connect();
     await together([create("b"), request, create("c")]);
     expect(sent).toEqual([request.path, "/batch"]);
   });
 
-  it("are not batched when there is only one", async () => {
+  it("are not batched when there is only one", { tags: "main" }, async () => {
     const { sent, together } = await connect();
     expect(await together([create("a")])).toMatchObject(named("a"));
     expect(sent).toEqual([MAPS]);

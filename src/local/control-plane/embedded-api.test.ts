@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
@@ -13,7 +14,7 @@ import { openDataFolder, writeKubeconfig } from "../data-folder.ts";
 import { dataFolder, open, openApi } from "../testing/embedded-api-fixture.ts";
 import { openListeners } from "./api-listeners.ts";
 
-test("objects persist when the folder is reopened", async () => {
+test("objects persist when the folder is reopened", { tags: "main" }, async () => {
   const folder = dataFolder();
   const first = await open(folder);
   expect(first.address).toMatch(/^https:\/\/127\.0\.0\.1:\d+$/);
@@ -49,7 +50,7 @@ test("reuses its chosen port while it is free, because kubeconfigs contain it", 
   await third.close();
 });
 
-test("reports a port that is in use before it serves anything", async () => {
+test("reports a port that is in use before it serves anything", { tags: "main" }, async () => {
   const taken = createServer().listen(0, "127.0.0.1");
   await once(taken, "listening");
   onTestFinished(() => void taken.close());
@@ -88,7 +89,7 @@ test("the socket listens before the API is ready, and early requests are served 
   await api.close();
 });
 
-test("waiting requests get a response if the API stops before it is ready", async () => {
+test("waiting requests get a response if the API stops before it is ready", { tags: "main" }, async () => {
   const dataDir = dataFolder();
   const { api } = await openApi(dataDir);
   const socketPath = join(dataDir, "api.sock");
@@ -106,7 +107,7 @@ test("waiting requests get a response if the API stops before it is ready", asyn
   expect(JSON.parse(await text(response))).toMatchObject({ kind: "Status", message: "the API server is stopping" });
 });
 
-test("moves to another port if a second cluster listens on the chosen one first", async () => {
+test("moves to another port if a second cluster listens on the chosen one first", { tags: "main" }, async () => {
   const listeners = openListeners({ dataDir: dataFolder(), apiPort: 0, clock, log });
   const { port } = (await listeners.bound).address() as AddressInfo;
   await using other = createServer().listen(port, "127.0.0.1");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
@@ -27,7 +28,9 @@ test("installs the CRDs on the first start, and rewrites only those that differ 
   }
 });
 
-test("a definition with a user-added version cannot be updated, but does not block the start", async () => {
+test("a definition with a user-added version cannot be updated, but does not block the start", {
+  tags: "main",
+}, async () => {
   const folder = dataFolder();
   const first = await open(folder);
   const fleets = await first.client.get(CUSTOM_RESOURCE_DEFINITIONS, "", "fleets.agones.dev");

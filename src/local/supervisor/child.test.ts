@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -74,7 +75,7 @@ test("a process that exits unexpectedly is restarted with a back-off of up to te
   await child.stop(0);
 });
 
-test("a run longer than 30 s resets the back-off", async () => {
+test("a run longer than 30 s resets the back-off", { tags: "main" }, async () => {
   const child = childOf(KEEP_ALIVE);
   end(await started(child));
   await expect.poll(() => exits).toEqual([["signal SIGKILL", 100]]);
@@ -87,7 +88,9 @@ test("a run longer than 30 s resets the back-off", async () => {
   await child.stop(0);
 });
 
-test("onMessage receives messages before and after a restart, and both runs append to one log with mode 0600", async () => {
+test("onMessage receives messages before and after a restart, and both runs append to one log with mode 0600", {
+  tags: "main",
+}, async () => {
   const child = childOf(`process.send({ run: 1 }, () => process.exit(0));`, { sendsMessages: true });
   child.start();
   await expect.poll(() => exits.length).toBe(1);

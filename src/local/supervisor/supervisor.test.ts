@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -118,7 +119,9 @@ const never = () => new AbortController().signal;
 /** No second Ctrl-C. */
 const noSecondInterrupt = never();
 
-test("starts both components, reports the address, and stops the control plane before the node agent", async () => {
+test("starts both components, reports the address, and stops the control plane before the node agent", {
+  tags: "main",
+}, async () => {
   const supervisor = supervise(SEND_READY);
   expect(await supervisor.start(never())).toBe("https://127.0.0.1:4321");
   await expect.poll(() => eventNames().toSorted()).toEqual(["control-plane starts", "node-agent starts"]);
@@ -132,7 +135,7 @@ test("starts both components, reports the address, and stops the control plane b
   ]);
 });
 
-test("reports a warning from the control plane", async () => {
+test("reports a warning from the control plane", { tags: "main" }, async () => {
   const supervisor = supervise(`process.send({ type: "warning", message: "careful" }); ${SEND_READY}`);
   await supervisor.start(never());
   expect(reported).toEqual([{ type: "warning", message: "careful" }]);
@@ -313,7 +316,9 @@ test("waits for an unresponsive agent, reports that once, and adopts it when it 
   await supervisor.stop(false, noSecondInterrupt);
 });
 
-test("Ctrl-C ends a start that waits for an unresponsive agent, and its game servers keep running", async () => {
+test("Ctrl-C ends a start that waits for an unresponsive agent, and its game servers keep running", {
+  tags: "main",
+}, async () => {
   [agent.identity, agent.silent] = [AGENT, true];
   const supervisor = supervise("setInterval(() => {}, 1000);");
   const interrupted = new AbortController();

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { EventEmitter, once } from "node:events";
 import { connect } from "node:http2";
 import { Readable } from "node:stream";
@@ -55,7 +56,7 @@ test.each([
     { "content-type": "application/grpc+json" },
     (count: number) => frame(Buffer.from(JSON.stringify({ gameServerSelectors: Array(count).fill({}) }))),
   ],
-])("limits the values in a %s message", async (_, headers, encode) => {
+])("limits the values in a %s message", { tags: "main" }, async (_, headers, encode) => {
   const { session, seen } = await serve();
   const call = (count: number) => resultOf(startCall(session, PATH, headers).end(encode(count)));
   expect(await call(101)).toEqual({ code: 3, message: "the request has more than 100 values" });
@@ -63,7 +64,7 @@ test.each([
   expect(seen).toEqual([98]);
 });
 
-test("refuses a truncated message, and one that decompresses beyond the size limit", async () => {
+test("refuses a truncated message, and one that decompresses beyond the size limit", { tags: "main" }, async () => {
   const { session, seen } = await serve();
   expect(await resultOf(startCall(session, PATH).end(frame(selectors(2)).subarray(0, 7)))).toMatchObject({ code: 3 });
   const compressed = frame(gzipSync(selectors(501))).fill(1, 0, 1);
@@ -74,7 +75,9 @@ test("refuses a truncated message, and one that decompresses beyond the size lim
   expect(seen).toEqual([]);
 });
 
-test("a call that closes releases its incomplete message, even if nothing reads further", async () => {
+test("a call that closes releases its incomplete message, even if nothing reads further", {
+  tags: "main",
+}, async () => {
   const [memory, response] = [new MessageMemory(100), new EventEmitter()];
   const body = Readable.from([Buffer.concat([frame(selectors(1)), frame(selectors(40)).subarray(0, 60)])]);
   const limits = { memory, maxBytes: 1000, maxValues: 100 };

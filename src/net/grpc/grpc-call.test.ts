@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import {
   type ClientHttp2Session,
@@ -38,7 +39,7 @@ const request = (session: ClientHttp2Session, name: string, headers: OutgoingHtt
 const statusOf = async (stream: ClientHttp2Stream): Promise<string | undefined> =>
   (await headersOf(stream))["grpc-status"] as string | undefined;
 
-it("returns 405 or 415 for a non-gRPC request, and Unimplemented for an unknown method", async () => {
+it("returns 405 or 415 for a non-gRPC request, and Unimplemented for an unknown method", { tags: "main" }, async () => {
   const { session } = await serve({});
   const send = (name: string, headers: OutgoingHttpHeaders) => headersOf(request(session, name, headers).end());
   expect(await send("Ready", { ":method": "GET" })).toMatchObject({ ":status": 405 });
@@ -50,7 +51,7 @@ it("returns 405 or 415 for a non-gRPC request, and Unimplemented for an unknown 
   });
 });
 
-it("accepts exactly one well-formed message in a unary call", async () => {
+it("accepts exactly one well-formed message in a unary call", { tags: "main" }, async () => {
   const { session } = await serve({ ready: () => ({}) });
   const ready = (bytes: Buffer) => statusOf(request(session, "Ready").end(bytes));
   expect(await ready(EMPTY)).toBe("0");
@@ -60,7 +61,7 @@ it("accepts exactly one well-formed message in a unary call", async () => {
   expect(await ready(Buffer.from([0, 0xff, 0xff, 0xff, 0xff]))).toBe("8");
 });
 
-it("ends a call at its deadline and aborts the handler with DeadlineExceeded", async () => {
+it("ends a call at its deadline and aborts the handler with DeadlineExceeded", { tags: "main" }, async () => {
   const reasons: unknown[] = [];
   const late = Promise.withResolvers<void>();
   const { clock, session } = await serve({
@@ -91,7 +92,7 @@ it("ends a call at its deadline and aborts the handler with DeadlineExceeded", a
   expect(clock.pending).toBe(0);
 });
 
-it("truncates grpc-message to 4096 bytes and keeps the connection usable", async () => {
+it("truncates grpc-message to 4096 bytes and keeps the connection usable", { tags: "main" }, async () => {
   let text = "";
   const { session } = await serve({ ready: () => Promise.reject(new Error(text)), allocate: () => ({}) });
   for (const part of ["x", "ü", "€", "😀", "%"]) {

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { deflateSync, gzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
@@ -14,7 +15,7 @@ function compressed(bytes: Buffer): Buffer {
   return framed;
 }
 
-it("reads the same messages however the bytes are split into chunks", async () => {
+it("reads the same messages however the bytes are split into chunks", { tags: "main" }, async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 });
   await fc.assert(
     fc.property(messages, fc.array(fc.nat(60), { maxLength: 12 }), (sent, sizes) => {
@@ -32,7 +33,7 @@ it("reads the same messages however the bytes are split into chunks", async () =
   );
 });
 
-it("decompresses only messages that have the compressed flag", () => {
+it("decompresses only messages that have the compressed flag", { tags: "main" }, () => {
   const plain = Buffer.from("a message");
   for (const [encoding, pack] of [
     ["gzip", gzipSync],
@@ -43,7 +44,7 @@ it("decompresses only messages that have the compressed flag", () => {
   }
 });
 
-it("rejects a compressed message without an encoding, and an unknown flag byte", () => {
+it("rejects a compressed message without an encoding, and an unknown flag byte", { tags: "main" }, () => {
   for (const flag of [1, 2, 255]) {
     const framed = frame(Buffer.from("x"));
     framed[0] = flag;
@@ -53,7 +54,7 @@ it("rejects a compressed message without an encoding, and an unknown flag byte",
   }
 });
 
-it("does not decompress a message until it is opened", () => {
+it("does not decompress a message until it is opened", { tags: "main" }, () => {
   const packed = compressed(Buffer.from("not packed at all"));
   expect(readerOf("gzip").read(Buffer.concat([packed, packed]))).toEqual([packed, packed]);
 });

@@ -1,4 +1,7 @@
-/** Tests of the REST listener with unusual or misbehaving clients. */
+/**
+ * Tests of the REST listener with unusual or misbehaving clients.
+ * @module-tag extra
+ */
 import { once } from "node:events";
 import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:http";
 import { connect, createServer } from "node:net";
@@ -31,7 +34,7 @@ async function serve(handlers: Partial<Handlers>) {
   return { clock, call, send, port: listener.port };
 }
 
-it("ends a streaming /health handler at its deadline or when the client disconnects", async () => {
+it("ends a streaming /health handler at its deadline or when the client disconnects", { tags: "main" }, async () => {
   let open = 0;
   const { clock, call } = await serve({
     health: async (pings) => {
@@ -58,7 +61,7 @@ it("ends a streaming /health handler at its deadline or when the client disconne
   await expect.poll(() => open).toBe(0);
 });
 
-it("keeps the connection alive after an unknown path or method", async () => {
+it("keeps the connection alive after an unknown path or method", { tags: "main" }, async () => {
   const { send } = await serve({});
   const { statusCode, headers } = await send("/nothing");
   expect([statusCode, headers.connection]).toEqual([404, "keep-alive"]);
@@ -66,7 +69,7 @@ it("keeps the connection alive after an unknown path or method", async () => {
   expect([wrong, kept.connection]).toEqual([501, "keep-alive"]);
 });
 
-it("returns 400 for a malformed Grpc-Timeout", async () => {
+it("returns 400 for a malformed Grpc-Timeout", { tags: "main" }, async () => {
   const { call, clock } = await serve({ ready: () => ({}) });
   const status = async (timeout: string) => {
     const ready = call("/ready", { method: "POST", headers: { "Grpc-Timeout": timeout } }).end();
@@ -78,7 +81,7 @@ it("returns 400 for a malformed Grpc-Timeout", async () => {
   await expect.poll(() => clock.pending).toBe(0);
 });
 
-it("accepts an absolute URL as the request target", async () => {
+it("accepts an absolute URL as the request target", { tags: "main" }, async () => {
   const { send } = await serve({ getGameServer: () => ({}) });
   expect((await send("http://localhost/gameserver?x=http://y/z")).statusCode).toBe(200);
   expect((await send("http://localhost")).statusCode).toBe(404);

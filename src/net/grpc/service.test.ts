@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { connect as connectSocket } from "node:net";
@@ -58,13 +59,13 @@ const watch = (client: Client): ClientReadableStream<GameServer> =>
     new Metadata(),
   );
 
-it("serves a unary call", async () => {
+it("serves a unary call", { tags: "main" }, async () => {
   const client = await serve({ getGameServer: () => ({ objectMeta: { name: "gs", generation: 2n ** 62n } }) });
   const reply = await unary(client, SDK.method.getGameServer, create(EmptySchema));
   expect(reply).toMatchObject({ objectMeta: { name: "gs", generation: 2n ** 62n } });
 });
 
-it("maps an RpcError to its code and message, and any other error to Unknown", async () => {
+it("maps an RpcError to its code and message, and any other error to Unknown", { tags: "main" }, async () => {
   const client = await serve({
     ready: () => {
       throw new RpcError("NotFound", "no such thing");
@@ -77,7 +78,7 @@ it("maps an RpcError to its code and message, and any other error to Unknown", a
   await expect(call(SDK.method.shutdown)).rejects.toMatchObject({ code: 12, details: "not served here" });
 });
 
-it("delivers a client stream message by message", async () => {
+it("delivers a client stream message by message", { tags: "main" }, async () => {
   let pings = 0;
   const client = await serve({
     health: async (requests) => {
@@ -98,7 +99,7 @@ it("delivers a client stream message by message", async () => {
   expect(pings).toBe(2);
 });
 
-it("delivers a burst of messages to a slow handler without loss", async () => {
+it("delivers a burst of messages to a slow handler without loss", { tags: "main" }, async () => {
   let pings = 0;
   const client = await serve({
     health: async (requests) => {

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import "reflect-metadata";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
@@ -126,7 +127,7 @@ async function serve(initial: Readonly<Record<string, string>>) {
   };
 }
 
-test("with generated certificates, a client without one is told that it is required", async () => {
+test("with generated certificates, a client without one is told that it is required", { tags: "main" }, async () => {
   const { dial, served, problems } = await serve(HEALTHY);
   expect([await served(), problems]).toEqual([[true, true, true], []]);
   expect(await once(dial(), "error")).toMatchObject([{ message: expect.stringContaining("certificate required") }]);
@@ -140,11 +141,15 @@ test.each([
   [HOSTILE, root.certificate.replace("MII", "AAA"), "must hold no unreadable certificates", 1],
   ["bundle.crt", tooLarge, "the names of all trusted certificates must be at most 64000 bytes", expect.any(Number)],
   ["bundle.crt", "text", "must hold a PEM certificate", 0],
-])("a listener that starts with a bad %s serves the other clients (%#)", async (file, pem, rule, value) => {
-  const { served, problems } = await serve({ ...HEALTHY, [file]: pem });
-  expect(await served()).toEqual([true, true, true]);
-  expect(problems).toMatchObject([{ file, rule, value }]);
-});
+])(
+  "a listener that starts with a bad %s serves the other clients (%#)",
+  { tags: "main" },
+  async (file, pem, rule, value) => {
+    const { served, problems } = await serve({ ...HEALTHY, [file]: pem });
+    expect(await served()).toEqual([true, true, true]);
+    expect(problems).toMatchObject([{ file, rule, value }]);
+  },
+);
 
 test("a list that just fits completes a handshake", async () => {
   const { served, problems } = await serve({ ...HEALTHY, "bundle.crt": await bundle(16, 3967) });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
@@ -77,7 +78,7 @@ function isServed(socket: TLSSocket, path = "/"): Promise<boolean> {
 }
 
 describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
-  test("trusting one certificate does not trust its issuer, or a CA of that name", async () => {
+  test("trusting one certificate does not trust its issuer, or a CA of that name", { tags: "main" }, async () => {
     const { dial } = await openServer(direct);
     const impostor = await issue("ca", "root");
     const forged = await issue("leaf", "direct", impostor);
@@ -92,7 +93,9 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
       expect(await isServed(dial(client, { maxVersion }))).toBe(false);
   });
 
-  test("clients of a trusted CA are accepted when other certificates that it issued are trusted individually", async () => {
+  test("clients of a trusted CA are accepted when other certificates that it issued are trusted individually", {
+    tags: "main",
+  }, async () => {
     const { dial } = await openServer(direct, await issue("leaf", "pinned", intermediate), root);
     for (const client of [direct, sibling, withChain(indirect, intermediate)])
       expect(await isServed(dial(client, { maxVersion }))).toBe(true);
@@ -106,7 +109,7 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
   });
 });
 
-test("renegotiation is refused", async () => {
+test("renegotiation is refused", { tags: "main" }, async () => {
   const socket = (await openServer(root)).dial(direct, { maxVersion: "TLSv1.2" });
   expect(await isServed(socket)).toBe(true);
   socket.renegotiate({}, () => {});
@@ -135,7 +138,9 @@ test.each([
   expect([await isServed(revoked), await isServed(dial(client)), await isServed(other)]).toEqual([false, false, true]);
 });
 
-test("a revoked HTTP/1.1 client gets its running response, but no pipelined request is served", async () => {
+test("a revoked HTTP/1.1 client gets its running response, but no pipelined request is served", {
+  tags: "main",
+}, async () => {
   const { dial, trust, held, served } = await openServer(root, otherRoot);
   const socket = dial(direct);
   const response = isServed(socket, "/hold");

@@ -2,6 +2,7 @@
  * What a script runs after its game, in a stop without a target.
  *
  * @module-tag linux
+ * @module-tag extra
  */
 import { describe, expect, test } from "vitest";
 import type { SeenGame } from "./decide-guessed-stop.ts";
@@ -22,16 +23,20 @@ test("a step gets the rest of the grace period, and the helpers run until it end
   });
 });
 
-test.for(["./game\nsleep 5\n./upload 3", "./game\nexec ./upload 8"])("%j finishes", async (script) => {
-  expect(await stop(script)).toEqual({ ...SAVES, "10": "upload finished, done" });
-});
+test.for(["./game\nsleep 5\n./upload 3", "./game\nexec ./upload 8"])(
+  "%j finishes",
+  { tags: "main" },
+  async (script) => {
+    expect(await stop(script)).toEqual({ ...SAVES, "10": "upload finished, done" });
+  },
+);
 
 test.for([
   "./game\nsleep 300\necho late",
   "./game &\nsleep 20\necho late",
   "./helper &\n./game\nwait",
   "./beats &\n./game\nwait",
-])("%j is idle, and is stopped within seconds", async (script) => {
+])("%j is idle, and is stopped within seconds", { tags: "main" }, async (script) => {
   const timeline = await stop(script, { beats: "while :; do sleep 0.5; done" });
   expect(timeline).toMatchObject({ ...SAVES, "4": expect.stringMatching(/^TERM start/) });
   expect(Object.entries(timeline).find(([, text]) => text.endsWith("done"))?.[0]).toMatch(/^[45]$/);
@@ -44,7 +49,7 @@ test("a restart loop runs its steps, and ends at its sleep", async () => {
   });
 });
 
-test("a game that starts again is ended at once", async () => {
+test("a game that starts again is ended at once", { tags: "main" }, async () => {
   const game: Program = async (self) => {
     // Only the first one has had the time to install a handler.
     if (self.machine.clock.monotonic() < 500) self.handlers.set("SIGTERM", () => self.exit(0));
@@ -62,7 +67,7 @@ describe("if nothing has listened yet", () => {
     expect(await stop("./game --port=0\n./upload 60")).toEqual({ ...SAVES, "15": "TERM start, TERM upload, done" });
   });
 
-  test("a step that is interrupted does not lead to the game", async () => {
+  test("a step that is interrupted does not lead to the game", { tags: "main" }, async () => {
     const update: Program = (self) => {
       self.handlers.set("SIGTERM", () => self.exit(1));
       return self.until().then(() => 0);

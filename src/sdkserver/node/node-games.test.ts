@@ -2,6 +2,7 @@
  * What the node SDK server keeps for a game, and when it checks its health, across restarts.
  *
  * @module-tag linux
+ * @module-tag extra
  */
 import { once } from "node:events";
 import { cpSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -39,7 +40,9 @@ async function crash(node: TestNode) {
   rmSync(copy, { recursive: true });
 }
 
-test("each game's calls are on disk when they return, through two crashes in one API outage", async () => {
+test("each game's calls are on disk when they return, through two crashes in one API outage", {
+  tags: "main",
+}, async () => {
   const node = await TestNode.open();
   await node.addGame("game", A);
   await node.addGame("other", B);
@@ -56,7 +59,7 @@ test("each game's calls are on disk when they return, through two crashes in one
   expect([gamesIn(node), ...folders].map((folder) => statSync(folder).mode & 0o777)).toEqual([0o700, 0o700, 0o700]);
 });
 
-test("a call is still written if the game's Pod is removed during the API outage", async () => {
+test("a call is still written if the game's Pod is removed during the API outage", { tags: "main" }, async () => {
   const node = await TestNode.open();
   await node.addGame("game", A);
   node.writesFail = true;
@@ -162,7 +165,7 @@ test("a game with a liveness probe of its own need not ping", async () => {
   expect(await stateOf(node)).toBe("Scheduled");
 });
 
-test("the forwarder's first start suspends no health check", async () => {
+test("the forwarder's first start suspends no health check", { tags: "main" }, async () => {
   const node = await TestNode.open();
   await node.addGame("game", A, { health: true });
   await text(await node.grpc(A, "Health"));

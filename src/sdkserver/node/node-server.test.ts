@@ -1,4 +1,7 @@
-/** @module-tag linux */
+/**
+ * @module-tag linux
+ * @module-tag extra
+ */
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +23,7 @@ const removePod = (node: TestNode, name: string) =>
   node.client.delete(PODS, "default", name, { gracePeriodSeconds: 0 });
 
 describe("identity", () => {
-  test("each game reads and changes only its own GameServer, over REST and gRPC", async () => {
+  test("each game reads and changes only its own GameServer, over REST and gRPC", { tags: "main" }, async () => {
     const node = await TestNode.open();
     await node.addGame("first", A);
     await node.addGame("second", B);
@@ -31,7 +34,9 @@ describe("identity", () => {
     expect([await stateOf(node, "first"), await stateOf(node, "second")]).toEqual(["RequestReady", "Allocated"]);
   });
 
-  test("a game with a sidecar, a game on another node and an unknown address are refused", async () => {
+  test("a game with a sidecar, a game on another node and an unknown address are refused", {
+    tags: "main",
+  }, async () => {
     const node = await TestNode.open();
     await node.addGame("with-sidecar", A, { mode: "sidecar" });
     await node.addGame("remote", B, { nodeName: "elsewhere" });

@@ -8,6 +8,7 @@ import { runOf } from "#rules/gameserver/reuse.ts";
 import { LAST_RUN_ANNOTATION, RUN_EXIT_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { silentLogger } from "#runtime/logger.ts";
+import { cases } from "#tests/random-cases.ts";
 import { trimGameServer } from "../game-server-source.ts";
 import { FakeGameServerApi, type Fault, gameServer } from "../testing/fake-gameserver-api.ts";
 import { ReusingServer, TEMPLATE_LABELS } from "../testing/runs-fixture.ts";
@@ -455,5 +456,5 @@ test("no state crosses between matches, and none is ended by the one before, thr
         expect(runOf(server.stored)).toBe(index + 2);
       }
     }),
-    { numRuns: Number(process.env.RUNS_RUNS ?? 30) },
+    { numRuns: cases(30) },
   ));

@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { LOBBIES, LOBBY_CAPACITY, Lobbies, playersOf, REPLICAS } from "#tests/controller-harness/lobbies.ts";
+import { cases } from "#tests/random-cases.ts";
 
 const which = fc.nat(20);
 /** An allocator replica or a lobby's SDK server. */
@@ -83,6 +84,6 @@ test("with several replicas, watch lag, lost responses and restarts, parties sta
         }
     }
   });
-  await fc.assert(property, { numRuns: Number(process.env.SEATS_RUNS ?? 60) });
+  await fc.assert(property, { numRuns: cases(60) });
   for (const count of Object.values(totals)) expect(count).toBeGreaterThan(10);
 });

@@ -1,4 +1,7 @@
-/** The allocator service as programs: in `stadion start`, and the allocator and processor of a Kubernetes cluster. */
+/**
+ * The allocator service as programs: in `stadion start`, and the allocator and processor of a Kubernetes cluster.
+ * @module-tag slow
+ */
 
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,7 @@
-/** The example matchmaker, and the allocation options that it uses, on `start()` with real game processes. */
+/**
+ * The example matchmaker, and the allocation options that it uses, on `start()` with real game processes.
+ * @module-tag slow
+ */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** `stadion check` on a local cluster. tests/kubernetes/pods/nodes-check has the faults that need real nodes. */
+/**
+ * `stadion check` on a local cluster. tests/kubernetes/pods/nodes-check has the faults that need real nodes.
+ * @module-tag slow
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** The `stadion` CLI against a real cluster. */
+/**
+ * The `stadion` CLI against a real cluster.
+ * @module-tag slow
+ */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";

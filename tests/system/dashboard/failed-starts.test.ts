@@ -1,4 +1,7 @@
-/** `stadion status`, `stadion why` and the dashboard give the same cause, whichever controller runs the fleet. */
+/**
+ * `stadion status`, `stadion why` and the dashboard give the same cause, whichever controller runs the fleet.
+ * @module-tag extra
+ */
 
 import { expect, test } from "vitest";
 import type { GameServerSetStatus, StartProblem } from "#api/agones/fleet/fleet.ts";
@@ -104,7 +107,7 @@ test.each<[StartProblem, PodStatus]>([
   [NO_ROOM, { conditions: [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message: "0/1 nodes" }] }],
   [NO_IMAGE, waiting("ErrImagePull")],
   [{ reason: "StartsFail", detail: "container game is waiting: CrashLoopBackOff" }, waiting("CrashLoopBackOff")],
-])("Agones reports nothing, so the Pod shows %j", async (problem, podStatus) => {
+])("Agones reports nothing, so the Pod shows %j", { tags: "main" }, async (problem, podStatus) => {
   const { run, expectWhy, expectFrame } = await brokenFleet({ replicas: 1 }, podStatus);
   await expectWhy(problem);
   expect(await run("status")).toContain(problem.detail);
@@ -112,7 +115,7 @@ test.each<[StartProblem, PodStatus]>([
   await expectFrame("view=overview", { view: { problems: { items } } });
 });
 
-test("a fleet's page has the headline for that fleet alone", async () => {
+test("a fleet's page has the headline for that fleet alone", { tags: "main" }, async () => {
   const { client, expectFrame } = await brokenFleet({ startProblems: [NO_ROOM] });
   await client.create(FLEETS, fleetOf("duel", 1));
   const now = Date.now();

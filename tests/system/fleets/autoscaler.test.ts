@@ -1,4 +1,7 @@
-/** Autoscaler policies, through kubectl. */
+/**
+ * Autoscaler policies, through kubectl.
+ * @module-tag slow
+ */
 
 import { once } from "node:events";
 import { createServer as createHttp } from "node:http";

@@ -35,7 +35,9 @@ test("only the unchanged days of valid batches are saved and compared", () => {
   ]);
 });
 
-test("a day in virtual time repeats its saved score, which is kept apart from those of real time", async () => {
+test("a day in virtual time repeats its saved score, which is kept apart from those of real time", {
+  tags: "slow",
+}, async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-scores-"));
   const [virtual, real] = [join(folder.path, "virtual.json"), join(folder.path, "real.json")];
   const day: Day = { ...CALM, buffer: 2, requests: steady(0, 40), failures: [{ from: 0, until: 20 }] };

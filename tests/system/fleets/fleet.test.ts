@@ -1,4 +1,7 @@
-/** A fleet's lifecycle: scaling, updates, failures and deletion. */
+/**
+ * A fleet's lifecycle: scaling, updates, failures and deletion.
+ * @module-tag slow
+ */
 import { afterEach, describe, expect, it } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";

@@ -1,4 +1,7 @@
-/** A standalone game server as seen by kubectl, players and its game, with and without sidecar containers. */
+/**
+ * A standalone game server as seen by kubectl, players and its game, with and without sidecar containers.
+ * @module-tag slow
+ */
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";

@@ -1,4 +1,7 @@
-/** The SDK server in local mode: the published client, the file, the request record and the page. */
+/**
+ * The SDK server in local mode: the published client, the file, the request record and the page.
+ * @module-tag extra
+ */
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, inject, test } from "vitest";
@@ -24,7 +27,7 @@ const rest = async (program: SdkServerProgram, path: string, init: RequestInit =
 
 const stateOf = async (sdk: Sdk): Promise<string | undefined> => (await sdk.getGameServer()).status?.state;
 
-test("without a file it serves the default GameServer that clients expect", async () => {
+test("without a file it serves the default GameServer that clients expect", { tags: "main" }, async () => {
   await using program = local();
   const { body } = await rest(program, "/gameserver");
   const server = JSON.parse(body);
@@ -242,7 +245,7 @@ const testing = (expected: string, ...flags: readonly string[]) =>
     SDK_NAME: "node",
   });
 
-test("the published client passes the conformance sequence, as the exit code shows", async () => {
+test("the published client passes the conformance sequence, as the exit code shows", { tags: "main" }, async () => {
   await using program = testing(EXPECTED);
   await conform(await program.client(), program);
   program.signal("SIGTERM");

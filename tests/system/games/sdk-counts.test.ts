@@ -1,4 +1,7 @@
-/** Counters, lists and players of a game that uses the published SDK, as fleets, matchmakers and the game see them. */
+/**
+ * Counters, lists and players of a game that uses the published SDK, as fleets, matchmakers and the game see them.
+ * @module-tag slow
+ */
 
 import { expect, it } from "vitest";
 import { type PublishedSdk, playerTracking, publishedSdk } from "#sdkserver/testing/published-sdk.ts";

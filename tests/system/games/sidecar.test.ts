@@ -1,4 +1,7 @@
-/** The Kubernetes SDK sidecar as a separate process, with the published client. */
+/**
+ * The Kubernetes SDK sidecar as a separate process, with the published client.
+ * @module-tag extra
+ */
 
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
@@ -87,7 +90,7 @@ async function ask(port: number | undefined, path: string): Promise<{ status: nu
   return promise;
 }
 
-test("a game's requests are written, recorded as an event, and visible to the game", async () => {
+test("a game's requests are written, recorded as an event, and visible to the game", { tags: "main" }, async () => {
   await scheduled("plain");
   await using program = sidecar("plain");
   const sdk = await program.client();
@@ -234,7 +237,7 @@ test("after a restart, health checks start at the game's next ping and a reserva
   await hasState("again", "Unhealthy");
 });
 
-test("with a state file, acknowledged calls survive a sidecar restart", async () => {
+test("with a state file, acknowledged calls survive a sidecar restart", { tags: "main" }, async () => {
   await scheduled("kept");
   const flags = [`--state-file=${join(folder, "kept.json")}`];
   {

@@ -1,4 +1,7 @@
-/** The wrapper as a container's entry point, against a mock SDK server. */
+/**
+ * The wrapper as a container's entry point, against a mock SDK server.
+ * @module-tag extra
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
@@ -68,7 +71,7 @@ test.each([
     (port: string) => ["--ready-on-log=loading", "--ready-on-port", port, "--protocol=TCP"],
     'net.createServer().listen(port, "127.0.0.1")',
   ],
-])("waits for %s, forwards signals and reports Shutdown", async (_, flags, start) => {
+])("waits for %s, forwards signals and reports Shutdown", { tags: "main" }, async (_, flags, start) => {
   const port = String(await freePort());
   const script = `const port = ${port}; process.on("SIGHUP", () => ${start}).on("SIGTERM", () => process.exit(7)); console.log("loading")`;
   await using wrapper = wrap([...flags(port), ...node(script)]);
@@ -137,7 +140,7 @@ test.each([
   expect(lifecycle().slice(1)).toEqual(expected);
 });
 
-test("a script that exits normally after a stop has not completed its match", async () => {
+test("a script that exits normally after a stop has not completed its match", { tags: "main" }, async () => {
   state = "Allocated";
   const port = String(await freePort());
   const game = `net.createServer().listen(${port}, "127.0.0.1")`;
@@ -261,7 +264,7 @@ test("the drain signal is sent once per warning, across reconnections", async ()
   expect(calls).not.toContain("/shutdown");
 });
 
-test("calls Shutdown and exits with 0 when the drain signal ends the game", async () => {
+test("calls Shutdown and exits with 0 when the drain signal ends the game", { tags: "main" }, async () => {
   await using wrapper = wrap(["--ready-on-log=up", "--drain-signal=SIGINT", ...shell("echo up; exec sleep 60")]);
   await publish(0, { [REASON]: "NodeLeaving" });
   expect((await wrapper.ended).code).toBe(0);
@@ -283,7 +286,7 @@ test("the stop signal replaces SIGTERM for the whole group, and the game does no
   await eventually(() => expect(isAlive(Number(pid))).toBe(false));
 });
 
-test("stop commands follow the wrapper's own input, each on its own line", async () => {
+test("stop commands follow the wrapper's own input, each on its own line", { tags: "main" }, async () => {
   const game = shell('while read -r line; do echo "<$line>"; [ "$line" = quit ] && exit; done; exit 9');
   const flags = ["--ready-on-log=<load>", "--stop-command=save $x", "--stop-command=quit"];
   await using wrapper = wrap([...flags, ...game], [WRAP], { input: "load\nhalf" });

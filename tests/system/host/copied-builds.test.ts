@@ -1,4 +1,7 @@
-/** `--copy` on a real local cluster. */
+/**
+ * `--copy` on a real local cluster.
+ * @module-tag slow
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -21,7 +21,7 @@ describe("a running cluster", () => {
   });
   afterAll(() => cluster.stop());
 
-  test("runs alongside a second cluster, which leaves nothing behind when disposed", async () => {
+  test("runs alongside a second cluster, which leaves nothing behind when disposed", { tags: "slow" }, async () => {
     const other = await start();
     {
       await using _ = other;

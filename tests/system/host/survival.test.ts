@@ -1,4 +1,7 @@
-/** Game servers keep running when components crash and restart. */
+/**
+ * Game servers keep running when components crash and restart.
+ * @module-tag slow
+ */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Node } from "#api/core/node.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";

@@ -1,4 +1,7 @@
-/** Every listener drops a peer at every stage of silence, and keeps those that have a reason to be silent. */
+/**
+ * Every listener drops a peer at every stage of silence, and keeps those that have a reason to be silent.
+ * @module-tag slow
+ */
 import { once } from "node:events";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

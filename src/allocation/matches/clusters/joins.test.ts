@@ -1,4 +1,7 @@
-/** `JoinMatch` and the filter `freeSeats` in clusters that reach each other over gRPC. */
+/**
+ * `JoinMatch` and the filter `freeSeats` in clusters that reach each other over gRPC.
+ * @module-tag extra
+ */
 import { expect, onTestFinished, test } from "vitest";
 import { aborted } from "#runtime/runnable.ts";
 import { openLinkedClusters as open } from "#tests/controller-harness/linked-clusters.ts";
@@ -41,7 +44,9 @@ test("a match in another region is joined by every name, with only the right to 
   await expect(call("joinMatch", { ...match, ...ANA })).rejects.toThrow("SERVER_ENDED");
 });
 
-test("an ID leads to its replacement in another region, even if the lost server's cluster was not told", async () => {
+test("an ID leads to its replacement in another region, even if the lost server's cluster was not told", {
+  tags: "main",
+}, async () => {
   const { call, us, asia, seatedOn } = await openWith(() => undefined);
   const lost = await us.allocate({ matchId: "m-1" });
   const { gameServerName } = await asia.allocate({ matchId: "m-1", excludeServers: [lost.gameServerName] });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -36,7 +37,7 @@ async function open(...servers: readonly (string | GameServer)[]) {
   return { ...rig, begin, loading };
 }
 
-test("the address is held back until the game has loaded, whatever its last match set", async () => {
+test("the address is held back until the game has loaded, whatever its last match set", { tags: "main" }, async () => {
   const { begin, edit, call, clock, requests, stateOf } = await open("a");
   await edit("a", {}, LOADED);
   const request = await begin();
@@ -55,18 +56,22 @@ test("the address is held back until the game has loaded, whatever its last matc
   expect(await stateOf("a")).toBe("Allocated");
 });
 
-test.each([LOAD, { loadSeconds: 10 }])("a server that does not load has failed, and %j gets another", async (spec) => {
-  const { begin, edit, clock, loading, world } = await open("a", "b");
-  const request = await begin(spec);
-  const before = await world.get(await loading());
-  await clock.advance(10_000);
-  const after = await world.get(before.metadata.name ?? "");
-  expect(after.metadata.annotations?.["stadion.dev/end-reason"]).toBe("LoadTimeout");
-  expect(outcomeBetween(before, after, { pod: undefined, node: undefined })).toBe("Failed");
-  const gameServerName = await loading();
-  await edit(gameServerName, {}, LOADED);
-  expect(request.result).toMatchObject({ gameServerName, loaded: true });
-});
+test.each([LOAD, { loadSeconds: 10 }])(
+  "a server that does not load has failed, and %j gets another",
+  { tags: "main" },
+  async (spec) => {
+    const { begin, edit, clock, loading, world } = await open("a", "b");
+    const request = await begin(spec);
+    const before = await world.get(await loading());
+    await clock.advance(10_000);
+    const after = await world.get(before.metadata.name ?? "");
+    expect(after.metadata.annotations?.["stadion.dev/end-reason"]).toBe("LoadTimeout");
+    expect(outcomeBetween(before, after, { pod: undefined, node: undefined })).toBe("Failed");
+    const gameServerName = await loading();
+    await edit(gameServerName, {}, LOADED);
+    expect(request.result).toMatchObject({ gameServerName, loaded: true });
+  },
+);
 
 test("after a crash while loading, a repeat and a confirmation by key find the second server", async () => {
   const { begin, edit, loading, allocate, replica } = await open("a", "b", "c");
@@ -105,7 +110,9 @@ test("a parameter that crashes the game costs a call two servers, and the error 
   expect(request.result).toMatch(/2 tried.*may not accept the parameters/);
 });
 
-test("a deadline during the load is an unknown outcome, and the server is still ended without its caller", async () => {
+test("a deadline during the load is an unknown outcome, and the server is still ended without its caller", {
+  tags: "main",
+}, async () => {
   const { begin, clock, stateOf } = await open("a");
   const request = await begin(LOAD, { timeoutMs: 3000 });
   await clock.advance(3000);
@@ -145,7 +152,9 @@ test.each<[string, (it: Opened, caller: AbortController) => Promise<unknown>]>([
   expect(readMatch(await it.world.get("a")).isAbandoned).toBe(false);
 });
 
-test("a repeat that leaves does not abandon the server that the first request waits for", async () => {
+test("a repeat that leaves does not abandon the server that the first request waits for", {
+  tags: "main",
+}, async () => {
   const { begin, clock, requests } = await open("a");
   await begin();
   await begin(LOAD, { timeoutMs: 1000 });

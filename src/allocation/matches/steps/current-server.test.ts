@@ -1,4 +1,7 @@
-/** tests/clients/scenarios/current-server.ts has the cases with several clusters. */
+/**
+ * tests/clients/scenarios/current-server.ts has the cases with several clusters.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -11,7 +14,7 @@ import { JOIN, lagging, lobbyServer, openMatches } from "#tests/controller-harne
 const match = { matchId: "m" };
 const FROM_CLIENT = { hint: { id: matchKeyOf("default", "arena", "m"), next: undefined, followsOverload: false } };
 
-test("a repeat of an ended match says so, and only a client's new call starts another", async () => {
+test("a repeat of an ended match says so, and only a client's new call starts another", { tags: "main" }, async () => {
   const { allocate, call, replica } = await openMatches("a", "b");
   const { gameServerName } = await allocate(match);
   const stalled = await replica(blind);
@@ -24,7 +27,7 @@ test("a repeat of an ended match says so, and only a client's new call starts an
     expect(await repeat(match)).toMatchObject({ gameServerName: next.gameServerName });
 });
 
-test("a repeat of a replacement does not restart its ended match", async () => {
+test("a repeat of a replacement does not restart its ended match", { tags: "main" }, async () => {
   const { allocate, call } = await openMatches("a", "b", "c");
   const request = { ...match, excludeServers: [(await allocate(match)).gameServerName] };
   const { gameServerName } = await allocate(request);
@@ -102,7 +105,7 @@ test.for<[string, object, "runs" | "has ended" | "has lost its key", object, obj
   },
 );
 
-test("a normal match takes one request for its server", async () => {
+test("a normal match takes one request for its server", { tags: "main" }, async () => {
   const { allocate, requests } = await openMatches("a");
   await allocate(match);
   expect(requests).toEqual(["update"]);
@@ -142,7 +145,9 @@ test("a selector for a match that a cache lacks waits for it, and is never told 
   await expect(stalled.allocate({ selectors: [BY_LABEL] })).rejects.toThrow(/^UNAVAILABLE/);
 });
 
-test("a selector for a match reads nothing if the match is full, or if the request found its fleet empty", async () => {
+test("a selector for a match reads nothing if the match is full, or if the request found its fleet empty", {
+  tags: "main",
+}, async () => {
   const { allocate, requests, world } = await openMatches(lobbyServer("a"));
   await allocate(match);
   await world.settle();

@@ -1,4 +1,7 @@
-/** `GetMatch` gives the true reason for an end, also at a replica that did not see every version of the server. */
+/**
+ * `GetMatch` gives the true reason for an end, also at a replica that did not see every version of the server.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -28,20 +31,24 @@ test.each([
   expect(server?.metadata.annotations).not.toHaveProperty([DISRUPTED_MATCH_ANNOTATION]);
 });
 
-test.each(["Crashed", "PodDeleted"])("a completed match is not blamed when its idle server ends as %s", async (how) => {
-  const { allocate, replica, apply, exit, deletePod, world } = await openMatchEnds();
-  const match = await allocate();
-  const { get, missing } = await replica();
-  await missing(async () => {
-    await apply(match, READY);
-    await (how === "Crashed" ? exit(match, 1) : deletePod(match));
-  });
-  expect(await get(match)).toMatchObject(COMPLETED);
-  await world.pass(2000);
-  await expect((await replica()).get(match)).rejects.toThrow("MATCH_NOT_FOUND");
-});
+test.each(["Crashed", "PodDeleted"])(
+  "a completed match is not blamed when its idle server ends as %s",
+  { tags: "main" },
+  async (how) => {
+    const { allocate, replica, apply, exit, deletePod, world } = await openMatchEnds();
+    const match = await allocate();
+    const { get, missing } = await replica();
+    await missing(async () => {
+      await apply(match, READY);
+      await (how === "Crashed" ? exit(match, 1) : deletePod(match));
+    });
+    expect(await get(match)).toMatchObject(COMPLETED);
+    await world.pass(2000);
+    await expect((await replica()).get(match)).rejects.toThrow("MATCH_NOT_FOUND");
+  },
+);
 
-test("a completed match is not blamed for a server that a relist finds Unhealthy", async () => {
+test("a completed match is not blamed for a server that a relist finds Unhealthy", { tags: "main" }, async () => {
   const { allocate, replica, apply, setState, world } = await openMatchEnds();
   const match = await allocate();
   const { get, missing } = await replica();

@@ -1,6 +1,6 @@
 /**
  * Invariant 18: every call that reports an end, against how each match really ended, while faults begin and end at any moment.
- * `END_RUNS=200 npm test -- matches/this-cluster/ends.prop` tries more cases.
+ * `STADION_CASES=50 npm test -- matches/this-cluster/ends.prop` tries more cases.
  */
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
@@ -17,8 +17,9 @@ import { matchMetadata } from "#rules/match/names.ts";
 import { type MatchName, openMatchEnds } from "#tests/controller-harness/match-ends.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { ShakyReplica } from "#tests/controller-harness/shaky-replica.ts";
+import { cases } from "#tests/random-cases.ts";
 
-const RUNS = Number(process.env.END_RUNS ?? 4);
+const RUNS = cases(4);
 const SHAKY_REPLICAS = 6;
 /** Longer than an informer's backoff, and than the controller has to correct an end. */
 const RECOVERY_MS = 16_000;

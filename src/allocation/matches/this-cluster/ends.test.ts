@@ -1,4 +1,7 @@
-/** What `CheckMatches` concludes in one cluster, with the real controllers. Time is virtual. */
+/**
+ * What `CheckMatches` concludes in one cluster, with the real controllers. Time is virtual.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -14,7 +17,7 @@ import { MAX_CHECKED } from "../service.ts";
 const READY = { type: "End", state: "RequestReady" } as const;
 const OPEN = { ended: [], missing: [], errors: [] };
 
-test("a match is open while it runs, and its end is repeated without a request", async () => {
+test("a match is open while it runs, and its end is repeated without a request", { tags: "main" }, async () => {
   const { allocate, replica, setState, world } = await openMatchEnds();
   const match = await allocate({ metadata: matchMetadata({ secret: "1" }, {}, "m-1") });
   const { check, requests } = await replica();
@@ -36,16 +39,20 @@ test.each([
   [true, 0, { endReason: "Completed", endCause: "Completed", outcome: "Completed" }],
   [false, 0, { endReason: "Unhealthy", endCause: "Completed", outcome: "Completed" }],
   [false, 1, { endReason: "Unhealthy", endCause: "Crashed", outcome: "Failed" }],
-])("with SidecarContainers=%s, an exit with %i gives %j", async (SidecarContainers, exitCode, expected) => {
-  const gates = { ...featureGates(), SidecarContainers };
-  const { allocate, replica, exit, world } = await openMatchEnds({}, { gates });
-  const match = await allocate();
-  const { check } = await replica();
-  await exit(match, exitCode);
-  await world.pass(3000);
-  expect((await check(match)).ended).toMatchObject([expected]);
-  if (!SidecarContainers) expect(await (await replica()).get(match)).toMatchObject(expected);
-});
+])(
+  "with SidecarContainers=%s, an exit with %i gives %j",
+  { tags: "main" },
+  async (SidecarContainers, exitCode, expected) => {
+    const gates = { ...featureGates(), SidecarContainers };
+    const { allocate, replica, exit, world } = await openMatchEnds({}, { gates });
+    const match = await allocate();
+    const { check } = await replica();
+    await exit(match, exitCode);
+    await world.pass(3000);
+    expect((await check(match)).ended).toMatchObject([expected]);
+    if (!SidecarContainers) expect(await (await replica()).get(match)).toMatchObject(expected);
+  },
+);
 
 test("a server that has gone on has completed the matches that no replica remembers", async () => {
   const { allocate, replica, apply, clock, world } = await openMatchEnds({ reuse: { maxMatches: 9 } });

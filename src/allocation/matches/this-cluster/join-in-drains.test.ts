@@ -1,4 +1,7 @@
-/** A drain waits for a match, so the players whom that match still lists can return to it. */
+/**
+ * A drain waits for a match, so the players whom that match still lists can return to it.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -63,7 +66,7 @@ describe.each<[string, (rig: Rig, ...others: Taint[]) => Promise<unknown>]>([
     expect(readMatch(server).holds.flatMap(({ values }) => values)).toEqual(["ana", "ben"]);
   });
 
-  test("simultaneous joins each get their own result", async () => {
+  test("simultaneous joins each get their own result", { tags: "main" }, async () => {
     const rig = await playing();
     await drain(rig);
     const joins = ["ana", "cy", "ben", "ana"].map((player) => rig.join(MATCH, [player], rig.start.call));
@@ -90,7 +93,7 @@ describe.each<[string, (rig: Rig, ...others: Taint[]) => Promise<unknown>]>([
     await expect(rig.allocate({ exclusiveKey: WORLD.world, ...SEATS })).rejects.toThrow("WORLD_UNAVAILABLE");
   });
 
-  test("listed players are refused from the deadline on, and nothing is held for them", async () => {
+  test("listed players are refused from the deadline on, and nothing is held for them", { tags: "main" }, async () => {
     const rig = await playing();
     const deadline = rig.clock.now() + 20_000;
     await rig.update((server) => withDrainWarning(server, "node", { reason: "NodeTerminating", deadline }));

@@ -1,4 +1,7 @@
-/** `JoinMatch` in one cluster. */
+/**
+ * `JoinMatch` in one cluster.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -34,7 +37,7 @@ async function open(...servers: GameServer[]) {
 }
 
 describe("a party", () => {
-  test("gets its seats and the address with one write, by any name of the match", async () => {
+  test("gets its seats and the address with one write, by any name of the match", { tags: "main" }, async () => {
     const { begin, call, requests, stateOf, allocate } = await open();
     const result = await begin();
     await allocate({ exclusiveKey: "castle", matchId: "visit" });
@@ -54,7 +57,7 @@ describe("a party", () => {
     expect((await stateOf("b")).holds).toMatchObject([{ seconds: 5, values: ["ana"] }]);
   });
 
-  test("gets all of its seats or none, and never another server's", async () => {
+  test("gets all of its seats or none, and never another server's", { tags: "main" }, async () => {
     const { begin, call, seated, world } = await open();
     await begin(seats(...names(6)));
     await expect(call("joinMatch", { ...match, players: ["x", "y", "z"] })).rejects.toThrow(/^MATCH_FULL: .* 6 of 8 /);
@@ -63,7 +66,9 @@ describe("a party", () => {
     expect(await seated()).toHaveLength(8);
   });
 
-  test("takes no further seat by a repeat, even at a replica whose cache shows a full match without it", async () => {
+  test("takes no further seat by a repeat, even at a replica whose cache shows a full match without it", {
+    tags: "main",
+  }, async () => {
     const { begin, call, edit, replica, seated } = await open();
     await begin(seats(...names(8)));
     const stalled = await replica(blind);
@@ -110,7 +115,7 @@ describe("the match", () => {
     ["an ID", { matchId: "m-1" }],
     ["only a key", { idempotencyKey: "key" }],
     ["only Agones' fields", {}],
-  ])("with %s keeps its names and labels, and can still be ended", async (_, spec) => {
+  ])("with %s keeps its names and labels, and can still be ended", { tags: "main" }, async (_, spec) => {
     const { allocate, call, clock } = await open();
     await allocate(spec);
     const listed = async () => (await call("listMatches", {})).matches[0];
@@ -142,7 +147,7 @@ describe("the match", () => {
     await expect(call("endMatch", { matchId: "room-1" })).rejects.toThrow("SERVER_SHARED");
   });
 
-  test("counts as allocated again, so an earlier Ready() does not end it", async () => {
+  test("counts as allocated again, so an earlier Ready() does not end it", { tags: "main" }, async () => {
     const { begin, call, world } = await open();
     await begin();
     const seen = currentAllocation(await world.get("a"));

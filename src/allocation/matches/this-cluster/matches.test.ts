@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -29,7 +30,7 @@ test("a read or a join by ID names two servers of equal rank, which a confirmati
   expect([await stateOf("a"), await stateOf("b")]).toEqual(["Shutdown", "Shutdown"]);
 });
 
-test("a running match is found in the cache, long after its key has expired", async () => {
+test("a running match is found in the cache, long after its key has expired", { tags: "main" }, async () => {
   const { allocate, call, client, clock, requests } = await openMatches("a", "b");
   const { gameServerName, metadata } = await allocate({ matchId: "m-1" });
   for (const key of (await client.list(ALLOCATIONKEYS)).items)
@@ -67,7 +68,9 @@ test.each(["m-1", "party of ana & ben ✓"])(
   },
 );
 
-test("a replica whose watch has stalled finds, confirms and ends what another has just made", async () => {
+test("a replica whose watch has stalled finds, confirms and ends what another has just made", {
+  tags: "main",
+}, async () => {
   const { allocate, replica, world, stateOf } = await openMatches("a", "b");
   const { call } = await replica(blind);
   const { gameServerName } = await allocate({ matchId: "m-1", claimTimeoutSeconds: 30 });
@@ -87,7 +90,7 @@ test("a replica whose watch has stalled finds an ID whose label the next player 
   expect(await call("getMatch", match)).toMatchObject({ ...match, state: "Running", shared: true });
 });
 
-test("a confirmation reaches the replacement that the cache has not seen", async () => {
+test("a confirmation reaches the replacement that the cache has not seen", { tags: "main" }, async () => {
   const { allocate, replica, world, call } = await openMatches("a", "b");
   const lost = await allocate({ matchId: "m-1" });
   const stalled = await replica(blind);
@@ -100,7 +103,7 @@ test("a confirmation reaches the replacement that the cache has not seen", async
   expect(await call("getMatch", match)).toMatchObject({ gameServerName });
 });
 
-test("a confirmation that is too late, or was not written, fails", async () => {
+test("a confirmation that is too late, or was not written, fails", { tags: "main" }, async () => {
   const { allocate, call, edit, faults } = await openMatches("a");
   await expect(call("confirmMatch", match)).rejects.toThrow("MATCH_NOT_FOUND");
   await allocate({ matchId: "m-1", claimTimeoutSeconds: 30 });

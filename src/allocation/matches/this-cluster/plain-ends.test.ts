@@ -1,4 +1,7 @@
-/** The ends of matches without a stored UID, which a game or a request with only Agones' fields has started. Time is virtual. */
+/**
+ * The ends of matches without a stored UID, which a game or a request with only Agones' fields has started. Time is virtual.
+ * @module-tag extra
+ */
 import { describe, expect, test } from "vitest";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -78,7 +81,7 @@ describe("a match without a stored UID", () => {
     ["Shutdown()", "Completed"],
     ["a deletion", "Cancelled"],
     ["a crash", "Failed"],
-  ])("is remembered after %s, without a request", async (how, outcome) => {
+  ])("is remembered after %s, without a request", { tags: "main" }, async (how, outcome) => {
     const { start, watching, setState, exit, finish, client } = await open();
     const match = await start();
     if (how === "a deletion") await client.delete(GAMESERVERS, "default", match.gameServerName);
@@ -89,7 +92,7 @@ describe("a match without a stored UID", () => {
     expect(watching.requests).toEqual([]);
   });
 
-  test("has its own outcome beside the matches that follow it within a second", async () => {
+  test("has its own outcome beside the matches that follow it within a second", { tags: "main" }, async () => {
     const { start, listed, allocate, watching, apply, exit, finish, clock } = await open();
     const began = clock.now();
     const first = await start();

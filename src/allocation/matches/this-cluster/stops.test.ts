@@ -1,4 +1,7 @@
-/** An ended match has the time of its end and the result of its stop, also at replicas that did not see every change. */
+/**
+ * An ended match has the time of its end and the result of its stop, also at replicas that did not see every change.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
@@ -69,7 +72,7 @@ test.each([
   expect(second.requests).toEqual([]);
 });
 
-test("a stop whose exit is never seen is unknown after the grace period and 30 seconds", async () => {
+test("a stop whose exit is never seen is unknown after the grace period and 30 seconds", { tags: "main" }, async () => {
   const { allocate, replica, setState, clock } = await open();
   const match = await allocate();
   const { get } = await replica();
@@ -99,7 +102,9 @@ test.each([
   if (code) expect(await (await replica()).get(match)).toMatchObject({ ...expected, endedAtExact: true });
 });
 
-test("a match that ends with Ready() has no stop, and that of the next match never counts for it", async () => {
+test("a match that ends with Ready() has no stop, and that of the next match never counts for it", {
+  tags: "main",
+}, async () => {
   const { allocate, replica, write, stop, exit } = await open();
   const first = await allocate();
   const [watching, relisting] = [await replica(), await replica()];

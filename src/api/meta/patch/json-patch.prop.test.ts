@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import jsonpatch from "fast-json-patch";
 import { describe, expect, it } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { deepEqual } from "../equality.ts";
 import { isJsonObject, type JsonValue, parseJson, stringifyJson } from "../json.ts";
 import { diffJson } from "./json-diff.ts";
@@ -113,7 +114,7 @@ describe("diffJson and applyJsonPatch", () => {
         expect(ours).toEqual(theirs);
         if (ours !== undefined) applied++;
       }),
-      { numRuns: 2000 },
+      { numRuns: cases(2000) },
     );
     expect(applied).toBeGreaterThan(50);
   });

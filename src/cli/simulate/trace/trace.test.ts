@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -65,11 +66,11 @@ describe("exports", () => {
     ["an unnamed index", `,time,players\n0,${A},1200\n1,${B},1350.5\n2,${C},900\n`],
     ["newest first", `Players,Time\n900,${C}\n1350.5,${B}\n1200,${A}\n`],
     ["two overlapping exports", `Time,Players\n${A},1200\n${B},1350.5\nTime,Players\n${B},1350.5\n${C},900\n`],
-  ])("reads %s", async (_, content) => {
+  ])("reads %s", { tags: "main" }, async (_, content) => {
     expect(await read(content)).toMatchObject({ unit: "players", points: POINTS });
   });
 
-  test("summarizes the columns, date order, time range and skipped rows", async () => {
+  test("summarizes the columns, date order, time range and skipped rows", { tags: "main" }, async () => {
     const content = "Date,Players,Viewers\n3/1/2024,5,1\n3/7/2024,,1\n3/13/2024,7,1\nTotal,12,3";
     expect(await read(content)).toMatchObject({
       ...{ column: "Players", timeColumn: "Date", ignoredColumns: ["Viewers"], dateOrder: "mdy", timeZone: "UTC" },
@@ -133,7 +134,7 @@ describe("ambiguous files", () => {
     expect(await read(content, options)).toMatchObject(expected!);
   });
 
-  test("warns about series that are sampled at different times", async () => {
+  test("warns about series that are sampled at different times", { tags: "main" }, async () => {
     const labelled = (label: (hour: number) => string) =>
       atHours("Region,Players", range(20), (hour) => `${label(hour)},5`);
     const content = labelled((hour) => (hour % 2 ? "us" : "eu"));
@@ -142,9 +143,13 @@ describe("ambiguous files", () => {
     expect((await read(labelled((hour) => (hour % 2 ? `note ${hour}` : "")))).warnings).toEqual([]);
   });
 
-  test.each(["Players (thousands)", "CCU [k]", "Players ('000)"])("warns that %s is not scaled", async (name) => {
-    expect((await read(atHours(name, [0, 1]))).warnings).toEqual([expect.stringContaining("read as written")]);
-  });
+  test.each(["Players (thousands)", "CCU [k]", "Players ('000)"])(
+    "warns that %s is not scaled",
+    { tags: "main" },
+    async (name) => {
+      expect((await read(atHours(name, [0, 1]))).warnings).toEqual([expect.stringContaining("read as written")]);
+    },
+  );
 
   test("takes the order of day and month from any row, however late", async () => {
     const rows = range(13, 1).flatMap((day) => range(24).map((hour) => `${day}/3/2024 ${hour}:00,5`));

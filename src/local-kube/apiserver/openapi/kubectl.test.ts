@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { decodeProtobuf } from "./decode.ts";
 import { ProtobufError } from "./wire.ts";
 
@@ -48,7 +49,7 @@ describe("decodeProtobuf on hostile bytes", () => {
         for (const [at, value] of changes) changed[at % changed.length] = value;
         attempt(changed);
       }),
-      { numRuns: 2000 },
+      { numRuns: cases(2000) },
     );
   });
 });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -110,7 +111,9 @@ onPosix("keeps nothing of an unchanged copy, or a copy that has become a link", 
   expect(await filesIn(join(node.home, "saves"))).toEqual(["world"]);
 });
 
-test("deletes a fleet's oldest files first, also after a restart, and the rest with their logs", async () => {
+test("deletes a fleet's oldest files first, also after a restart, and the rest with their logs", {
+  tags: "main",
+}, async () => {
   const node = await openNode({ maxFleetBytes: 2.5 * MIB, maxServerFiles: 10 });
   await node.end("other", dump(1), { fleet: "other" });
   for (const uid of ["a", "b", "c"]) await node.end(uid, dump(1));

@@ -11,6 +11,7 @@ import { TransportError } from "#kube/transport/transport.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { cases } from "#tests/random-cases.ts";
 import type { ContainerRuntime } from "../container-runtime.ts";
 import type { PodRecord, PodStore } from "../state/state-folder.ts";
 import { FakeCluster } from "../testing/fake-cluster.ts";
@@ -234,6 +235,6 @@ test("a node never runs a duplicate or orphaned container, and converges after a
       await machine.stop();
       expect(disagreements).toEqual([]);
     }),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   );
 }, 60_000);

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -54,13 +55,15 @@ const waitForLog = (script: HostProcess, line: string) => eventually(() => expec
 const waitForNoProcesses = () => eventually(async () => expect(await testProcesses()).toEqual([]));
 
 describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
-  test("write stdout and stderr to their log and report their exit code", async () => {
+  test("write stdout and stderr to their log and report their exit code", { tags: "main" }, async () => {
     const game = await start("echo out; echo err >&2; exit 3");
     expect((await game.ended)?.exitCode).toBe(3);
     expect(logOf(game)).toBe("out\nerr\n");
   });
 
-  test("get exactly their environment and arguments, including unusual names, and none of the agent's variables", async () => {
+  test("get exactly their environment and arguments, including unusual names, and none of the agent's variables", {
+    tags: "main",
+  }, async () => {
     const odd = { "my.var": "a b", "with-dash": "$x", IFS: "-", PLAIN: "l1\nl2" };
     const game = await start('tr "\\0" "\\n" </proc/$$/environ; printf "<%s>" "$@"', odd, ["", "two words", "'\"$(x)"]);
     await game.ended;
@@ -70,7 +73,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     expect(log).not.toContain("VITEST");
   });
 
-  test("can trap a signal and choose their exit code", async () => {
+  test("can trap a signal and choose their exit code", { tags: "main" }, async () => {
     const game = await start('trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.05; done');
     await waitForLog(game, "up");
     game.stop({});
@@ -78,7 +81,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     expect(logOf(game)).toContain("bye");
   });
 
-  test("that ignore SIGTERM below a launcher keep the run alive until it is killed", async () => {
+  test("that ignore SIGTERM below a launcher keep the run alive until it is killed", { tags: "main" }, async () => {
     const game = await start(`sh -c 'trap "echo ignored" TERM; echo up; ${WAIT}'; :`);
     await waitForLog(game, "up");
     game.stop({});
@@ -110,7 +113,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     await waitForNoProcesses();
   });
 
-  test("are stopped through a wrapper that forwards SIGTERM", async () => {
+  test("are stopped through a wrapper that forwards SIGTERM", { tags: "main" }, async () => {
     // Here the wrapper's signal is SIGHUP, so that the exit code tells which one came first.
     const inner = `sh -c 'trap "exit 7" TERM; trap "exit 8" HUP; echo up; ${WAIT}'`;
     const game = await start(`trap 'sleep 0.1; kill -HUP $!; wait $!; exit $?' TERM; ${inner} & wait $!`);

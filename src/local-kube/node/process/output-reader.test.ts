@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,14 +45,16 @@ const numbers = (count: number): string => Array.from({ length: count }, (_, at)
 describe.skipIf(process.platform !== "linux")("the output of a run on Linux", () => {
   const REOPENS = "echo first; echo second >/dev/stderr; echo third >/dev/stdout";
 
-  test("is not erased by opening /dev/stdout or /dev/stderr, and its reader ends with it", async () => {
+  test("is not erased by opening /dev/stdout or /dev/stderr, and its reader ends with it", {
+    tags: "main",
+  }, async () => {
     const game = await start(REOPENS);
     await game.ended;
     expect(logOf(game)).toBe("first\nsecond\nthird\n");
     await eventually(() => expect(isAlive(readerOf(game))).toBe(false));
   });
 
-  test.skipIf(!canSwitchUsers())("can be opened by a game that runs as another user", async () => {
+  test.skipIf(!canSwitchUsers())("can be opened by a game that runs as another user", { tags: "main" }, async () => {
     const game = await start(REOPENS, { user: { uid: 65_534, gid: 65_534, groups: [] }, workingDirectory: "/" });
     await game.ended;
     expect(logOf(game)).toBe("first\nsecond\nthird\n");

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -50,7 +51,7 @@ async function loggedPid(): Promise<number> {
   return Number.parseInt(log(), 10);
 }
 
-test("passes arguments unchanged, logs both outputs and records the exit code", async () => {
+test("passes arguments unchanged, logs both outputs and records the exit code", { tags: "main" }, async () => {
   expect(await host.wasSpawned(runFile)).toBe(false);
   const run = await start(request('cat; printf "<%s>" "$@"; echo err >&2; exit 3', "", "a b", "'\"$(x)"));
   expect(await run.ended).toMatchObject({ exitCode: 3 });
@@ -100,7 +101,7 @@ test("kills the command if its keeper is killed, and reports no exit code", asyn
   expect(existsSync(keeperFileOf(runFile))).toBe(false);
 });
 
-test("rejects if the command cannot be started", async () => {
+test("rejects if the command cannot be started", { tags: "main" }, async () => {
   const starting = start({ ...request(""), command: [join(root, "missing")] });
   await expect(starting).rejects.toThrow(SpawnError);
   await expect(starting).rejects.toThrow(/missing ENOENT/);
@@ -142,7 +143,7 @@ test("adopts runs in a moved folder, but not in a copy", async () => {
   expect([...(await host.recover(join(root, "moved"))).keys()]).toEqual([join(root, "moved/pods/uid@game.0")]);
 });
 
-test("ignores corrupt records, and stale ones whose pid has been reused", async () => {
+test("ignores corrupt records, and stale ones whose pid has been reused", { tags: "main" }, async () => {
   const stale = { runFile, socket: join(root, "gone.sock"), keeperPid: process.pid, mainPid: process.pid };
   for (const text of ["", "{", "null", "{}", JSON.stringify(stale)]) {
     writeFileSync(keeperFileOf(runFile), text);
