@@ -119,8 +119,11 @@ func (game *game) result() int {
 	game.asking.Wait()
 	code, own := cmp.Or(int(game.killedWith.Load()), game.exitCode()), game.gameCode.Load()
 	hasFinished := game.hadMatchEnded.Load() && own != nil && *own == 0
-	if code == codeOf(syscall.SIGTERM) || (code == 0 && game.isInterrupted.Load() && !hasFinished) {
-		code = cmp.Or(int(game.failedWith.Load()), codeOf(syscall.SIGTERM))
+	if code == 0 && game.isInterrupted.Load() && !hasFinished {
+		code = codeOf(syscall.SIGTERM)
+	}
+	if code == 0 || code == codeOf(syscall.SIGTERM) {
+		code = cmp.Or(int(game.failedWith.Load()), code)
 	}
 	if slices.Contains(game.normalExitCodes, strconv.Itoa(code)) {
 		return 0

@@ -9,6 +9,7 @@ import { writeFiles } from "./run-table.ts";
 interface Case {
   readonly name: string;
   readonly script: string;
+  readonly shell?: "bash";
   readonly stopTarget?: "Command" | "Game";
   /** The game crashes in its match. By default, a backend ends the match. */
   readonly crashes?: true;
@@ -25,6 +26,12 @@ const WITH_PORT = ["/bin/sh", "-c", '[ "$PORT" ] || export PORT=7654; exec "$@"'
 const CASES: readonly Case[] = [
   { name: "a crash above a last line", script: "./game\necho Ended", crashes: true, end: "Completed Unknown 198" },
   { name: "a save above a last line", script: "./game\necho Ended", end: "Completed Clean" },
+  {
+    name: "a failed save above a trap on EXIT",
+    script: "trap './note backup' EXIT\n./game --code=1\necho Ended",
+    shell: "bash",
+    end: "Completed Failed 1",
+  },
   { name: "a trap", script: TRAP, end: "Completed Unknown 198" },
   { name: "a trap with the target Command", script: TRAP, stopTarget: "Command", end: "Completed Clean" },
   { name: "a recovery", script: "./game --code=143 || ./note restored", end: "Completed Failed 199", skipsSteps: true },
@@ -56,8 +63,8 @@ export function playScriptStops(cluster: ClusterOptions, wrapper: readonly strin
   const rows = CASES.flatMap((each) => setups.map((setup) => ({ ...each, setup })));
   test.concurrent.for(rows)("$name, with $setup, ends as $end", async (row, { expect }) => {
     await using cleanup = new AsyncDisposableStack();
-    const { script, stopTarget, setup } = row;
-    const [folder, isWrapped] = [writeFiles({ script }, cleanup), setup.includes("wrapper")];
+    const { script, shell, stopTarget, setup } = row;
+    const [folder, isWrapped] = [writeFiles({ script, shell }, cleanup), setup.includes("wrapper")];
     const wrapped = [...wrapper, "--ready-on-port", ...(stopTarget ? [`--stop-target=${stopTarget}`] : []), "--"];
     const command = [...(isWrapped ? [...WITH_PORT, ...wrapped] : []), `${folder}/start`];
     const spec = {
