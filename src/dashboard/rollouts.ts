@@ -92,7 +92,9 @@ export async function templateDiff(backend: Backend, body: JsonObject): Promise<
   const fleet = await readFleet(backend, body);
   const revisions = await listRevisions(backend.client, fleet);
   const to = body.to === undefined ? undefined : revisionNamed(revisions, "to", body);
-  const from = body.from === undefined ? fleet.spec : revisionNamed(revisions, "from", body);
+  const fromName = body.from ?? revisions.find(({ number }) => number === body.fromNumber)?.name;
+  if (body.fromNumber !== undefined && !fromName) throw statusError("NotFound", "That revision is no longer kept.");
+  const from = fromName === undefined ? fleet.spec : revisionNamed(revisions, "from", { from: fromName });
   const yaml = ({ template }: Pick<Revision, "template">): string =>
     stringify(template, { version: "1.1", lineWidth: 0, sortMapEntries: true, aliasDuplicateObjects: false });
   const patch = structuredPatch("", "", yaml(from), yaml(to ?? fleet.spec), "", "", {

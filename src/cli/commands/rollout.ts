@@ -146,7 +146,7 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   const obstacles = problems.filter(({ needsForce }) => needsForce);
   if (obstacles.length > 0 && !options.force) {
     const lines = obstacles.map(({ message, remedy }) => `${message}. ${remedy}`);
-    throw new StadionError("Refused", `${lines.join(".\n  Also, ")}, or add --force to restore only the template`);
+    throw new StadionError("Refused", `${lines.join(".\n  Also, ")}, or add --force to undo anyway`);
   }
   const changed = await undoRollout(client, fleet, revision);
   const { number } = revision;

@@ -109,7 +109,7 @@ function Page({ route, frame }: { route: Route; frame: Frame }): VNode {
     case "removed-server":
       return <RemovedServerPage view={view} frame={frame} route={route} />;
     case "allocate":
-      return <AllocatePage view={view} frame={frame} route={route} />;
+      return <AllocatePage key={route.fleet} view={view} frame={frame} route={route} />;
     case "loading":
       return <Loading />;
     case "forbidden":

@@ -123,6 +123,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     const name = await allocate("reused", "first");
     await expectVoid("Delete server", "from Ready to Allocated");
 
+    await shows(region(page, "Details"), "first");
     await button(page, "Delete").click();
     await page.getByLabel("End the match").check();
     await cluster.stadion("match end first");
@@ -155,7 +156,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await shows(dialog(), /Pause the rollout.*from not paused to paused/);
     await button(page, "Pause rollout").click();
     await dialog().waitFor({ state: "detached" });
-    expect(await focused()).toBe("Resume");
+    await eventually(async () => expect(await focused()).toBe("Resume"));
 
     await release("held", "two", { spec: { paused: true }, image: "example.com/game:v4" });
     await shows(region(page, "Rollout"), /waits until you resume.*game:v4.*1 of 1 running.*Revision 1Current/);
@@ -198,7 +199,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await confirm("Promote anyway", "Promote revision");
     await confirm("Abort", "Abort rollout");
     await button(page, "Abort").waitFor({ state: "detached" });
-    expect(await focused()).toBe("Rollout");
+    await eventually(async () => expect(await focused()).toBe("Rollout"));
 
     await button(page, "Roll back").click();
     await release("tried", "3", { spec: CANARY, game: CRASHING });
@@ -230,6 +231,8 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     const launch = { when: "Allocated", parameters: [{ name: "MAP" }] };
     await rollOut("asked", "1", { spec: { replicas: 2 }, game: { launch } });
     const [request, dryRun] = [region(page, "Request"), region(page, "Dry run")];
+    await go("allocate?namespace=default&fleet=other");
+    await page.getByLabel("Match ID").waitFor();
     await go("allocate?namespace=default&fleet=asked");
     await page.getByLabel("Match ID").fill("duel ");
     await page.getByLabel("MAP").fill("harbor");

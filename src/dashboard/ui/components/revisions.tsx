@@ -138,13 +138,15 @@ const LINE_TAGS: Readonly<Record<string, "ins" | "del">> = { "+": "ins", "-": "d
 interface Comparison {
   readonly fleet: Ref;
   readonly from?: string;
+  /** In place of `from`, because a page can know the running revision's number before its name. */
+  readonly fromNumber?: number | undefined;
   readonly to?: RevisionRow;
 }
 
-function useDiff({ fleet, from, to }: Comparison): TemplateDiff | Error | undefined {
+function useDiff({ fleet, from, fromNumber, to }: Comparison): TemplateDiff | Error | undefined {
   const [diff, setDiff] = useState<TemplateDiff | Error>();
   useEffect(() => {
-    post<TemplateDiff>("diff", { ...fleet, from, to: to?.name }).then(setDiff, setDiff);
+    post<TemplateDiff>("diff", { ...fleet, from, fromNumber, to: to?.name }).then(setDiff, setDiff);
   }, []);
   return diff;
 }
@@ -156,8 +158,8 @@ export function NotRestored({ fleet, to }: { fleet: Ref; to: RevisionRow }): VNo
   return text ? <Notice tone="warning">Warning: {text}.</Notice> : null;
 }
 
-export function Diff({ fleet, from, to }: Comparison): VNode {
-  const diff = useDiff({ fleet, from, to });
+export function Diff(comparison: Comparison): VNode {
+  const [diff, { to }] = [useDiff(comparison), comparison];
   if (!diff) return <p class="diff-note muted loading">Loading…</p>;
   if (diff instanceof Error) return <Notice tone="error">{diff.message}</Notice>;
   return (
@@ -174,8 +176,8 @@ export function Diff({ fleet, from, to }: Comparison): VNode {
       {diff.filesWarning && <Notice tone="warning">Warning: {diff.filesWarning}.</Notice>}
       {diff.notRestorable && (
         <>
-          <Notice tone="warning">This does not bring the revision back, because {diff.notRestorable}.</Notice>
-          <Confirmation name="force" label="Restore only the template" />
+          <Notice tone="warning">This rollback is not safe, because {diff.notRestorable}.</Notice>
+          <Confirmation name="force" label="Roll back anyway" />
         </>
       )}
     </>

@@ -127,10 +127,9 @@ interface Steering {
 }
 
 /** One button for both, so that it keeps the focus. */
-function Pause({ view, rollout: { paused, template } }: Steering): VNode {
+function Pause({ view, rollout: { paused, template, revision } }: Steering): VNode {
   const fleet = fleetRef(view);
   const { waitingImage } = view.fleet;
-  const current = view.revisions.items.find((revision) => revision.current);
   if (!paused)
     return (
       <Action
@@ -158,7 +157,7 @@ function Pause({ view, rollout: { paused, template } }: Steering): VNode {
           This releases the change that is waiting. Its image is <Image image={waitingImage} />.
         </p>
       )}
-      {waitingImage !== undefined && current && <Diff fleet={fleet} from={current.name} />}
+      {waitingImage !== undefined && <Diff fleet={fleet} fromNumber={revision} />}
     </Action>
   );
 }
