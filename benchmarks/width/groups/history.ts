@@ -1,6 +1,7 @@
 /** A history of matches. At ten times its usual size, it is full. */
 import { MATCHHISTORIES } from "#api/endings/history.ts";
 import { DEFAULT_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
+import { order } from "#api/meta/object-order.ts";
 import { fillHistory } from "../../fleets/stored-ends.ts";
 import { command, dashboardStart, type Group, page, typing } from "../row.ts";
 
@@ -10,8 +11,10 @@ export const history: Group = {
   counts: "stored ends",
   setUp: async (stage) => {
     await fillHistory(stage.api, stage.size);
-    const { items } = await stage.api.list(MATCHHISTORIES, { namespace: "default", limit: 1 });
-    const { match = "", server = "", matchUid = "" } = items[0]?.spec.ends[0] ?? {};
+    const { items } = await stage.api.list(MATCHHISTORIES, { namespace: "default" });
+    // The controller deletes the oldest entries of a full history.
+    const ends = items.flatMap(({ spec }) => spec.ends).sort((a, b) => order(a.endedAt ?? "", b.endedAt ?? ""));
+    const { match = "", server = "", matchUid = "" } = ends[Math.floor(ends.length / 2)] ?? {};
     Object.assign(stage.names, { match, server, uid: matchUid });
   },
   rows: [
