@@ -137,7 +137,7 @@ describe.each<[string, (traits: Traits) => GameServer]>([
 ])("a running server that %s", (_, lastResort) => {
   const labels = { match: "m1", open: "true", phase: "lobby" };
 
-  test("is passed over for a Ready one by requests for room, and reached by those that name its match", {
+  test("is skipped for a Ready one by requests for room, and reached by those that name its match", {
     tags: "main",
   }, async () => {
     const { preview } = await open(0, [lastResort({ labels }), ready("normal")]);
