@@ -19,7 +19,7 @@ import { installSystem } from "./systems.ts";
 import { countsSince, formatCounts, total } from "./usage.ts";
 
 export type LaunchResult = Readonly<
-  Record<"scaleUpMs" | "allocationMs" | "matchCpuMs" | "matchRequests" | "rolloutMs" | "scaleDownMs", number>
+  Record<"scaleUpMs" | "allocationMs" | "refusals" | "matchCpuMs" | "matchRequests" | "rolloutMs" | "scaleDownMs", number>
 >;
 
 /** Lets deferred writes, such as Events, count for their own phase. */
@@ -48,7 +48,7 @@ const account = await accountKubeconfig(
 const client = createClient(httpsTransport(await kubeconfigAccess(kubeconfig, { clock }), { connections: 64 }));
 
 /** Runs `work`, which handles `count` servers. */
-async function phase(name: string, count: number, work: () => Promise<void>) {
+async function phase(name: string, count: number, work: () => Promise<unknown>) {
   const [requestsBefore, cpuBefore, ownCpu] = [await apiRequests(cluster), cpuMsByProgram(cluster), process.cpuUsage()];
   const started = performance.now();
   const working = work().then(() => performance.now() - started);
@@ -72,16 +72,18 @@ async function measure(): Promise<LaunchResult> {
   const scaleUp = await phase("scale-up", size, () => steps.scaleUp(SIMULATED_GAME));
   using callers = await Callers.aggregated(account);
   const allocations: number[] = [];
-  const churn = await phase("churn", CHURN_MATCHES, () => steps.churn(callers, allocations));
-  const rollout = await phase("rollout", size, () => steps.rollOut());
-  const scaleDown = await phase("scale-down", size, () => steps.scaleDown());
+  let refusals = 0;
+  const churn = await phase("churn", CHURN_MATCHES, async () => (refusals = await steps.churn(callers, allocations)));
+  // The last release is the baseline only for allocations.
+  const goesOn = system !== "released";
   return {
     scaleUpMs: scaleUp.ms,
     allocationMs: median(allocations),
+    refusals,
     matchCpuMs: churn.apiServerMs,
     matchRequests: churn.requests,
-    rolloutMs: rollout.ms,
-    scaleDownMs: scaleDown.ms,
+    rolloutMs: goesOn ? (await phase("rollout", size, () => steps.rollOut())).ms : 0,
+    scaleDownMs: goesOn ? (await phase("scale-down", size, () => steps.scaleDown())).ms : 0,
   };
 }
 

@@ -25,7 +25,7 @@ export const compareLaunches: Benchmark = async (report, { runs = 1, profile }) 
   const row = (name: string, field: keyof LaunchResult, target: number | null, system = "agones-tuned"): Figure => ({
     name: `launch-${name}`,
     value: of("stadion", field),
-    unit: field === "matchRequests" ? "requests" : "ms",
+    unit: field.endsWith("Ms") ? "ms" : "requests",
     against: of(system, field),
     target,
   });
@@ -35,6 +35,7 @@ export const compareLaunches: Benchmark = async (report, { runs = 1, profile }) 
     row("rollout", "rolloutMs", 1 / 2.5),
     row("allocation", "allocationMs", null),
     row("allocation-against-release", "allocationMs", 1, "released"),
+    row("allocations-refused", "refusals", null),
     row("match-api-server-cpu", "matchCpuMs", 0.4),
     row("match-requests", "matchRequests", null),
   ];

@@ -5,7 +5,8 @@
  * After the fleet has scaled up, `--phases` selects from:
  * - `churn`: eight matches a second through the aggregated API, each allocated, ended and replaced. Requests against matches, and the
  *   allocation p50 against that of a GameServer PUT during the same time. The API server's CPU time includes the simulation's requests.
- * - `burst`: 40 gRPC calls at once, with mTLS, to two allocators. Conflicts against allocations.
+ * - `burst`: five times 40 gRPC calls at once, with mTLS, to two allocators. Conflicts against allocations, and the controller's CPU time for a burst.
+ * - `scrape`: the controller's CPU time for each of 500 reads of its metrics.
  * - `sustained`: 32 such callers allocate half of the fleet. The time for each, against PUTs by as many callers. Then all those matches end,
  *   and the time to replace each one is the limit on matches a second. The PUTs are also timed with field tracking.
  * - `rollout`: a rolling update of the whole fleet. Requests against servers.
@@ -13,6 +14,7 @@
  *   this phase there is one controller and no lease, which lets request counts be measured on a busy machine.
  * - `scale-down`: to zero. Requests against servers.
  *
+ * With several sizes, each `-growth` figure compares a CPU time at the largest with that at the smallest.
  * A PUT goes to a server without field tracking, like those of a fleet. `--profile FOLDER` saves each phase's CPU profiles of the API server.
  *
  * Memory is the peak resident size of any replica. With `--baseline`, that checkout runs too. Its figures have the prefix `baseline-`, and
@@ -20,7 +22,8 @@
  *
  * The phase `beside-agones` stands alone, and needs the real Agones (`agones-release.ts`). It installs this checkout's chart, Agones' and
  * the last release's in turn, `--runs` times, in the kind of cluster that `pod-burst` uses. Each takes 2,000 servers through the scale-up,
- * `churn`, `rollout` and `scale-down`. Agones is the baseline, and requests include those of the simulation and of Kubernetes.
+ * `churn`, `rollout` and `scale-down`, but the last release stops after `churn`. Agones is the baseline, and requests include those of the
+ * simulation and of Kubernetes.
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -39,10 +42,14 @@ import { compareLaunches } from "./launch-comparison.ts";
 import { allocate, CHURN_MATCHES, LaunchSteps, timed } from "./launch-steps.ts";
 import { formatCounts, peakMemory, readUsage, settledUsage, total, usageSince } from "./usage.ts";
 
-const PHASES = ["churn", "burst", "sustained", "rollout", "failover", "scale-down"] as const;
+const PHASES = ["churn", "burst", "scrape", "sustained", "rollout", "failover", "scale-down"] as const;
 const BURST = 40;
+const BURSTS = 5;
+const SCRAPES = 500;
 const CALLERS = 32;
 const LEASE_MS = 15_000;
+/** How much each figure may grow from the smallest size to the largest. */
+const GROWTH_TARGETS = { "scale-up-cpu-per-server": 1.3, "burst-controller-cpu": 1.5, "scrape-controller-cpu": 1.5 };
 
 type Phase = (typeof PHASES)[number];
 type Tracking = "tracked" | "untracked";
@@ -80,9 +87,13 @@ async function atEachSize(
     const own = await run(ROOT, "", options.profile);
     figures.push(...withBaseline(own, options.baseline ? await run(options.baseline, "baseline, ") : []));
   }
-  const cpuAt = (size: number) => figures.find(({ name }) => name === `scale-up-cpu-per-server-at-${size}`)?.value ?? 0;
-  const [value, against] = [cpuAt(Math.max(...sizes)), cpuAt(Math.min(...sizes))];
-  return sizes.length > 1 ? [...figures, { name: "cpu-growth", value, unit: "ms", against, target: 1.3 }] : figures;
+  if (sizes.length === 1) return figures;
+  const growth = Object.entries(GROWTH_TARGETS).flatMap(([name, target]): Figure[] => {
+    const at = (size: number) => figures.find((each) => each.name === `${name}-at-${size}`);
+    const [largest, smallest] = [at(Math.max(...sizes)), at(Math.min(...sizes))];
+    return largest && smallest ? [{ ...largest, name: `${name}-growth`, against: smallest.value, target }] : [];
+  });
+  return [...figures, ...growth];
 }
 
 const measure = (checkout: string, phases: readonly Phase[], run: Run) =>
@@ -152,9 +163,11 @@ class Launch {
     const probe = async (): Promise<void> => {
       while (allocations.length < matches) await Promise.all([timed(puts, () => this.#put()), sleep(333)]);
     };
-    const { requests, cpuMs } = await this.#phase("churn", matches, () =>
-      Promise.all([this.#steps.churn(callers, allocations), probe()]),
-    );
+    let refusals = 0;
+    const { requests, cpuMs } = await this.#phase("churn", matches, async () => {
+      [refusals] = await Promise.all([this.#steps.churn(callers, allocations), probe()]);
+    });
+    this.#add("churn-refused", refusals, "requests", matches, 0);
     this.#add("match-requests", total(requests), "requests", matches, 10);
     this.#add("match-api-server-cpu", (cpuMs.get("kube-apiserver") ?? 0) / matches, "ms", 0, 0.6);
     this.#add("churn-allocation-p50", median(allocations), "ms", median(puts), 2);
@@ -163,12 +176,26 @@ class Launch {
   async burst(): Promise<void> {
     using callers = await this.#grpcCallers();
     const count = Math.min(BURST, this.#size);
-    const names: string[] = [];
-    const { conflicts } = await this.#phase("burst", count, async () => {
-      names.push(...(await Promise.all(Array.from({ length: count }, () => allocate(callers)))));
+    let [conflicts, cpuMs] = [0, 0];
+    for (let burst = 0; burst < BURSTS; burst++) {
+      const names: string[] = [];
+      const usage = await this.#phase("burst", count, async () => {
+        names.push(...(await Promise.all(Array.from({ length: count }, () => allocate(callers)))));
+      });
+      conflicts += usage.conflicts.get("allocator") ?? 0;
+      cpuMs += usage.cpuMs.get("controller") ?? 0;
+      await this.#endMatches("replace after the burst", names);
+    }
+    this.#add("burst-conflicts", conflicts, "requests", BURSTS * count, 0.05);
+    this.#add("burst-controller-cpu", cpuMs / BURSTS, "ms");
+  }
+
+  async scrape(): Promise<void> {
+    const url = `http://127.0.0.1:${this.#leader()?.port("httpPort")}/metrics`;
+    const { cpuMs } = await this.#phase("scrape", SCRAPES, async () => {
+      for (let index = 0; index < SCRAPES; index++) await (await fetch(url)).text();
     });
-    this.#add("burst-conflicts", conflicts.get("allocator") ?? 0, "requests", count, 0.05);
-    await this.#endMatches("replace after the burst", names);
+    this.#add("scrape-controller-cpu", (cpuMs.get("controller") ?? 0) / SCRAPES, "ms");
   }
 
   async sustained(): Promise<void> {
@@ -191,9 +218,7 @@ class Launch {
   }
 
   async failover(): Promise<void> {
-    this.#killed = this.#installation.replicas.find(
-      ({ component, port }) => component === "controller" && port("httpPort"),
-    );
+    this.#killed = this.#leader();
     const name = this.#nodes.servers.lister.list()[0]?.metadata.name ?? "";
     await this.#killed?.process.kill();
     const { ms } = await this.#phase("failover", 1, async () => {
@@ -212,6 +237,11 @@ class Launch {
   figures(): readonly Figure[] {
     for (const [component, peak] of this.#peaks) this.#add(`${component}-memory`, peak, "MB");
     return this.#figures;
+  }
+
+  /** Only the leading controller serves metrics. */
+  #leader(): Replica | undefined {
+    return this.#installation.replicas.find(({ component, port }) => component === "controller" && port("httpPort"));
   }
 
   #add(name: string, value: number, unit: Figure["unit"], against = 0, target: number | null = null): void {

@@ -34,15 +34,29 @@ export class LaunchSteps {
     await this.#nodes.untilReady(this.#size);
   }
 
-  /** Allocates, ends and replaces matches at a steady rate. Adds each allocation's duration to `times` as it ends. */
-  async churn(callers: Callers, times: number[]): Promise<void> {
+  /**
+   * Allocates, ends and replaces matches at a steady rate. Adds each allocation's duration to `times` as it ends.
+   * A refused request is repeated, and its time includes the repeats. Resolves with the number of refusals.
+   */
+  async churn(callers: Callers, times: number[]): Promise<number> {
+    let refusals = 0;
+    const insist = (): Promise<string> =>
+      allocate(callers).catch((error) => (++refusals < CHURN_MATCHES ? insist() : Promise.reject(error)));
     const ended = await atRate(MATCHES_PER_SECOND, CHURN_SECONDS, async () => {
-      const name = await timed(times, () => allocate(callers));
+      const name = await timed(times, insist);
       await sleep(MATCH_MS);
       await this.#nodes.setState(name, "Shutdown");
       return name;
     });
+    // A request that failed can still have taken a server.
+    for (const { metadata, status } of this.#nodes.servers.lister.list()) {
+      const { name = "" } = metadata;
+      if (status?.state !== "Allocated" || ended.includes(name)) continue;
+      await this.#nodes.setState(name, "Shutdown");
+      ended.push(name);
+    }
     await this.#nodes.untilReady(this.#size, ended);
+    return refusals;
   }
 
   async rollOut(): Promise<void> {
