@@ -19,7 +19,10 @@ import { installSystem } from "./systems.ts";
 import { countsSince, formatCounts, total } from "./usage.ts";
 
 export type LaunchResult = Readonly<
-  Record<"scaleUpMs" | "allocationMs" | "refusals" | "matchCpuMs" | "matchRequests" | "rolloutMs" | "scaleDownMs", number>
+  Record<
+    "scaleUpMs" | "allocationMs" | "refusals" | "matchCpuMs" | "matchRequests" | "rolloutMs" | "scaleDownMs",
+    number
+  >
 >;
 
 /** Lets deferred writes, such as Events, count for their own phase. */
