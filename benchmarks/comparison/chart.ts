@@ -8,8 +8,8 @@ const BAR = { left: 350, maxWidth: 350, height: 15 };
 const LEGEND_LEFT = 620;
 const NOTE_HEIGHT = 17;
 const NOTES = [
-  "Stadion 0.12.0 and Agones 1.61-dev on two cores. Times and rates within 50% of each other count as about the same.",
-  "For allocations, joins and the cost of a match, Agones has its better setting: the default, or a shorter wait for batches.",
+  "Stadion 0.13.0 and Agones 1.64-dev on two cores. Times and rates within 50% of each other count as about the same.",
+  "With 2,000 servers, Agones has a shorter wait for batches. On real Pods, it has the better of that and its default.",
 ];
 const SYSTEMS = [
   { field: "stadion", name: "Stadion", color: "#1f6feb" },

@@ -39,11 +39,30 @@ const sum = (values: readonly number[]): number => values.reduce((total, each) =
 
 const JOINS = "256 callers at once, 40 shared servers, no retry";
 const NEW_POD = "Each match gets a new Pod";
+const READY_AGAIN = "The game keeps its process, and calls Ready() again";
 const SIXTY_GAMES = "60 games on one node";
+const LARGE_FLEET = "2,000 simulated servers";
 
 export const savedComparisons = (): readonly Comparison[] => [
+  { title: "From zero to Ready", conditions: LARGE_FLEET, ...inSeconds(saved("launch-day", "launch-scale-up")) },
+  { title: "A rolling update", conditions: LARGE_FLEET, ...inSeconds(saved("launch-day", "launch-rollout")) },
+  { title: "From full to zero", conditions: LARGE_FLEET, ...inSeconds(saved("launch-day", "launch-scale-down")) },
+  {
+    title: "Time for one allocation",
+    conditions: `${LARGE_FLEET}, eight matches a second`,
+    ...saved("launch-day", "launch-allocation"),
+  },
+  {
+    title: "API server: CPU time for a match",
+    conditions: `${LARGE_FLEET}, eight matches a second`,
+    ...saved("launch-day", "launch-match-api-server-cpu"),
+  },
   { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures`, ...lostMatches() },
-  { title: "Time for one allocation", conditions: "One caller", ...saved("pod-burst", "pod-allocation-alone") },
+  {
+    title: "Time for one allocation",
+    conditions: "40 Pods, one caller",
+    ...saved("pod-burst", "pod-allocation-alone"),
+  },
   {
     title: "Allocations a second",
     conditions: "A burst of 40",
@@ -53,11 +72,13 @@ export const savedComparisons = (): readonly Comparison[] => [
   { title: "Joins refused, of 1,500", conditions: JOINS, ...saved("pod-burst", "pod-increments-refused") },
   { title: "Whole cluster: CPU time for a match", conditions: NEW_POD, ...saved("reuse", "replaced-match-cpu") },
   { title: "API server: CPU time for a match", conditions: NEW_POD, ...saved("pod-burst", "pod-match-api-server-cpu") },
+  { title: "Whole cluster: CPU time for a match", conditions: READY_AGAIN, ...saved("reuse", "ready-again-match-cpu") },
   {
-    title: "Whole cluster: CPU time for a match",
-    conditions: "The game keeps its process, and calls Ready() again",
-    ...saved("reuse", "ready-again-match-cpu"),
+    title: "Matches a second",
+    conditions: "Optional reuse, against Agones' new Pod for each match",
+    ...perSecond(saved("reuse", "replaced-match-time", "reuse-match-time")),
   },
+  { title: "Matches a second", conditions: READY_AGAIN, ...perSecond(saved("reuse", "ready-again-match-time")) },
   { title: "Sidecar: CPU time to start", conditions: SIXTY_GAMES, ...saved("sdk-cost", "sidecar-start-cpu-60") },
   {
     title: "Sidecar: CPU time for a minute of a match",
@@ -76,9 +97,18 @@ export const savedComparisons = (): readonly Comparison[] => [
 export const perSecond = (duration: Result): Result => ({
   ...duration,
   unit: "a second",
-  stadion: Math.round(1000 / duration.stadion),
-  agones: Math.round(1000 / duration.agones),
+  stadion: twoDigits(1000 / duration.stadion),
+  agones: twoDigits(1000 / duration.agones),
   isHigherBetter: true,
+});
+
+const twoDigits = (value: number): number => Number(value.toPrecision(2));
+
+const inSeconds = (duration: Result): Result => ({
+  ...duration,
+  unit: "s",
+  stadion: Math.round(duration.stadion / 1000),
+  agones: Math.round(duration.agones / 1000),
 });
 
 function lostMatches(): Result {
@@ -99,17 +129,18 @@ function lostMatches(): Result {
   };
 }
 
-/** Agones has the better of its default and its tuned result. */
-function saved(benchmark: string, name: string): Result {
+/** Agones has the better of its default and its tuned result. Stadion's result is that of the figure `ownName`. */
+function saved(benchmark: string, name: string, ownName = name): Result {
   const file = `results/${benchmark}.jsonl`;
   const lines = readFileSync(join(BENCHMARKS, file), "utf8").trim().split("\n");
-  const figures = lines.map((line): Figure => JSON.parse(line));
-  const [figure, tuned] = [name, `${name}-tuned`].map((wanted) => figures.find((each) => each.name === wanted));
+  const figures = new Map(lines.map((line): Figure => JSON.parse(line)).map((figure) => [figure.name, figure]));
+  const [figure, own] = [figures.get(name), figures.get(ownName)];
   if (!figure?.against) throw new Error(`benchmarks/${file} has no figure ${name} with a baseline`);
+  if (!own) throw new Error(`benchmarks/${file} has no figure ${ownName}`);
   const result = {
     unit: figure.unit,
-    stadion: figure.value,
-    agones: Math.min(figure.against, (tuned ?? figure).against),
+    stadion: own.value,
+    agones: Math.min(figure.against, (figures.get(`${name}-tuned`) ?? figure).against),
   };
   return { ...result, isAboutTheSame: !exceedsDrift(result) };
 }
