@@ -7,7 +7,7 @@ metadata:
   name: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 value: 1000000
@@ -21,7 +21,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -41,7 +41,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -61,7 +61,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 ---
@@ -73,7 +73,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 ---
@@ -85,7 +85,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 ---
@@ -97,7 +97,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -114,11 +114,11 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 data:
-  image: "localhost/stadion-simple-game-server:0.12.0"
+  image: "localhost/stadion-simple-game-server:0.13.0"
 ---
 # Source: stadion/templates/restore-marker.yaml
 apiVersion: v1
@@ -138,7 +138,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -155,7 +155,7 @@ metadata:
   name: "agones-controller"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -186,7 +186,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -209,7 +209,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -228,7 +228,7 @@ metadata:
   name: "agones-controller-access"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -247,7 +247,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -267,7 +267,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -286,7 +286,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -301,7 +301,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -315,7 +315,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -329,7 +329,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -343,7 +343,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -357,7 +357,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -371,7 +371,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -391,7 +391,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -411,7 +411,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -431,7 +431,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -451,7 +451,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -471,7 +471,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -491,7 +491,7 @@ metadata:
   namespace: "kube-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -511,7 +511,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -531,7 +531,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -551,7 +551,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -571,7 +571,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: allocator
     heritage: Helm
     release: agones-manual
@@ -594,7 +594,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -616,7 +616,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -637,7 +637,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -658,7 +658,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -677,7 +677,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -700,7 +700,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -723,7 +723,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -779,7 +779,7 @@ spec:
               multicluster.agones.dev/role: allocator
       containers:
         - name: agones-allocator
-          image: "localhost/stadion-allocator:0.12.0"
+          image: "localhost/stadion-allocator:0.13.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -871,7 +871,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -928,7 +928,7 @@ spec:
               agones.dev/role: controller
       containers:
         - name: agones-controller
-          image: "localhost/stadion-controller:0.12.0"
+          image: "localhost/stadion-controller:0.13.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -989,7 +989,7 @@ spec:
             - name: PROMETHEUS_EXPORTER
               value: "true"
             - name: RUNNER_IMAGE
-              value: "localhost/stadion-runner:0.12.0"
+              value: "localhost/stadion-runner:0.13.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT
@@ -997,7 +997,7 @@ spec:
             - name: SIDECAR_CPU_REQUEST
               value: "30m"
             - name: SIDECAR_IMAGE
-              value: "localhost/stadion-sdk:0.12.0"
+              value: "localhost/stadion-sdk:0.13.0"
             - name: SIDECAR_MEMORY_LIMIT
               value: "0"
             - name: SIDECAR_MEMORY_REQUEST
@@ -1032,7 +1032,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -1087,7 +1087,7 @@ spec:
               agones.dev/role: extensions
       containers:
         - name: agones-extensions
-          image: "localhost/stadion-extensions:0.12.0"
+          image: "localhost/stadion-extensions:0.13.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1173,7 +1173,7 @@ metadata:
   labels:
     agones.dev/role: ping
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -1224,7 +1224,7 @@ spec:
               agones.dev/role: ping
       containers:
         - name: agones-ping
-          image: "localhost/stadion-ping:0.12.0"
+          image: "localhost/stadion-ping:0.13.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1272,11 +1272,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-66a651b4"
+  name: "stadion-certificates-6633d8d6"
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     component: certificates
     heritage: Helm
     release: agones-manual
@@ -1297,7 +1297,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: certificates
-          image: "localhost/stadion-hooks:0.12.0"
+          image: "localhost/stadion-hooks:0.13.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1326,7 +1326,7 @@ metadata:
   name: "v1.allocation.agones.dev"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1343,7 +1343,7 @@ metadata:
   name: "agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1425,7 +1425,7 @@ metadata:
   name: "zzz-agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1460,7 +1460,7 @@ metadata:
   name: "agones-managed-fields-webhook"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1499,7 +1499,7 @@ metadata:
   name: "agones-validation-webhook"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1552,7 +1552,7 @@ metadata:
   name: "stadion-allocations"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1581,7 +1581,7 @@ metadata:
   name: "stadion-allocations.default"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1610,7 +1610,7 @@ metadata:
   name: "stadion-leases"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1646,7 +1646,7 @@ metadata:
   name: "stadion-updates"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1691,7 +1691,7 @@ metadata:
   name: "stadion-components"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1726,7 +1726,7 @@ metadata:
   name: "stadion-sdk-writes"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1755,7 +1755,7 @@ metadata:
   name: "stadion-sdk-reads"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1793,7 +1793,7 @@ metadata:
   name: "stadion-allocations"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1812,7 +1812,7 @@ metadata:
   name: "stadion-sdk"
   labels:
     app: agones
-    chart: stadion-0.12.0
+    chart: stadion-0.13.0
     heritage: Helm
     release: agones-manual
 spec:
