@@ -60,8 +60,10 @@ test("ends outlive a restart, a rollback and a restore, until the history is tur
 test("the stored sample is listed whole", async () => {
   const { cluster, start } = open();
   await cluster.start("--no-quick-start");
-  const input = readFileSync(join(import.meta.dirname, "../stored-data/match-history.json"), "utf8");
-  await cluster.stadion("apply -f -", { input });
+  const sample = readFileSync(join(import.meta.dirname, "../stored-data/match-history.json"), "utf8");
+  // The history deletes pages after 30 days.
+  const day = new Date(Date.now() - 86_400_000).toISOString().slice(0, 10);
+  await cluster.stadion("apply -f -", { input: sample.replaceAll("2027-01-08", day) });
   const list = (...flags: string[]) => start(["match", "list", "--ended", "--since", "900000h", ...flags]).ended;
   const { out, err } = await list();
   expect(
@@ -70,12 +72,12 @@ test("the stored sample is listed whole", async () => {
       .slice(1, 4)
       .map((line) => line.split(/ {2,}/)),
   ).toEqual([
-    ["duel-1", "arena-x7k2p-4fq9d", "3", "2027-01-08T02:14:07Z", "14m2s", "Completed", "Completed", "Failed: Crashed"],
-    ["duel-2", "arena-x7k2p-m2w8s", "3", "2027-01-08T03:40:51Z", "6m40s", "Failed", "Crashed", "None"],
+    ["duel-1", "arena-x7k2p-4fq9d", "3", `${day}T02:14:07Z`, "14m2s", "Completed", "Completed", "Failed: Crashed"],
+    ["duel-2", "arena-x7k2p-m2w8s", "3", `${day}T03:40:51Z`, "6m40s", "Failed", "Crashed", "None"],
     ["<none>", "solo", "<none>", "<none>", "<none>", "Completed", "Completed", "Unknown"],
   ]);
   expect(out).toMatch(/At least 3 matches.*2 Completed, 1 Failed/);
-  expect(err).toContain("2027-01-08T04:00:00");
+  expect(err).toContain(`${day}T04:00:00`);
   expect(JSON.parse((await list("--outcome", "Failed", "-o", "json")).out).matches).toMatchObject([
     { matchId: "duel-2", fleet: "arena", endReason: "Unhealthy", endedAtExact: false },
   ]);

@@ -91,6 +91,7 @@ if since 0.12.0; then
   stadion allocate reused --wait 50s --match-id ended
   stadion match end ended --fleet reused
 fi
+since 0.13.0 && stadion run --name limited --memory 200Mi --parameter MODE=duel --public MODE --ready-on-log listening -- /bin/sh -c 'echo listening; sleep 1000'
 sleep 15
 rm /srv/saves/*
 
@@ -99,6 +100,8 @@ kill -STOP $supervisor "$(pgrep --parent $supervisor --full node-agent)"
 sleep 3
 list() {
   for group in $(api /apis | jq -r '"/api/v1", "/apis/" + .groups[].preferredVersion.groupVersion'); do
+    # Usage is measured, not stored.
+    case $group in /apis/metrics.k8s.io/*) continue ;; esac
     for kind in $(api "$group" | jq -r '.resources[] | select(.verbs | index("list")) | .name'); do
       case $kind in events | leases | customresourcedefinitions) continue ;; esac
       printf '%s"%s/%s":%s' "${comma-}" "$group" "$kind" "$(api "$group/$kind")"
