@@ -9,7 +9,7 @@ const LEGEND_LEFT = 620;
 const NOTE_HEIGHT = 17;
 const NOTES = [
   "Stadion 0.13.0 and Agones 1.64-dev on two cores. Times and rates within 50% of each other count as about the same.",
-  "With 2,000 servers, Agones has a shorter wait for batches. On real Pods, it has the better of that and its default.",
+  "With 2,000 servers, Agones is tuned. On real Pods, the chart shows its better result, default or tuned.",
 ];
 const SYSTEMS = [
   { field: "stadion", name: "Stadion", color: "#1f6feb" },

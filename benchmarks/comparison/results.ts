@@ -79,6 +79,7 @@ export const savedComparisons = (): readonly Comparison[] => [
     ...perSecond(saved("reuse", "replaced-match-time", "reuse-match-time")),
   },
   { title: "Matches a second", conditions: READY_AGAIN, ...perSecond(saved("reuse", "ready-again-match-time")) },
+  { title: "From zero to Ready", conditions: SIXTY_GAMES, ...inSeconds(saved("sdk-cost", "sidecar-ready-60")) },
   { title: "Sidecar: CPU time to start", conditions: SIXTY_GAMES, ...saved("sdk-cost", "sidecar-start-cpu-60") },
   {
     title: "Sidecar: CPU time for a minute of a match",
