@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { expect, inject, test } from "vitest";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { applyEdit, checkReason } from "./edits.ts";
+import { keepBundledClient, linkMovedModules } from "./internal-paths.ts";
 import { selectSuites } from "./suites.ts";
 import { buildTree, fastCheckTestsOf, whyUnloadable } from "./tree.ts";
 
@@ -87,6 +88,34 @@ test.runIf(onPath("git"))(
     expect(read(tree, edit.file)).toBe("edited");
   },
 );
+
+test.runIf(onPath("git"))("an old test finds a moved module, which bundles the new client", () => {
+  const checkout = newFolder();
+  const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();
+  const useFolder = (name: string, version: string) => {
+    write(
+      checkout,
+      ["package.json"],
+      JSON.stringify({ type: "module", imports: { [`#${name}/*`]: `./src/${name}/*` } }),
+    );
+    write(checkout, [`src/${name}/a.ts`], 'export { version } from "../../clients/node/src/a.ts";');
+    write(checkout, ["clients/node/src/a.ts"], `export const version = "${version}";`);
+    git("add", ".");
+  };
+  const script = `import * as program from "#before/a.ts"; import * as client from "../clients/node/src/a.ts";
+    console.log(program.version, client.version);`;
+  write(checkout, ["tests/a.ts"], script);
+  git("init", "--quiet");
+  useFolder("before", "old");
+  const release = git("write-tree");
+  rmSync(join(checkout, "src/before"), { recursive: true });
+  useFolder("after", "new");
+
+  const tree = buildTree(checkout, release, "old");
+  linkMovedModules(checkout, release, tree);
+  keepBundledClient(checkout, tree);
+  expect(execFileSync(process.execPath, [join(tree, "tests/a.ts")], { encoding: "utf8" })).toBe("new old\n");
+});
 
 test("a filter or a suite that finds no test is an error", () => {
   const names = ["system/cli", "wire/wire", "clients/node", "conformance/allocator-clients"];

@@ -20,7 +20,75 @@ export const DIFFERENCES: readonly Difference[] = [
     from: "expect(await cluster.launch().ended).toMatchObject({",
     to: "void ({",
   },
+  {
+    reason: "addition",
+    why: "A fleet's series start at 0, so only one of them has counted an allocation.",
+    file: "tests/system/allocation/allocator.test.ts",
+    from: "_seconds_count/gm)).toHaveLength(1)",
+    to: "_seconds_count.* [1-9]\\d*$/gm)).toHaveLength(1)",
+  },
+  {
+    reason: "text for people",
+    why: "The dashboard's form keeps every selector of a request.",
+    file: "tests/system/dashboard/browser.test.ts",
+    from: 'getByLabel("Label selector").fill("mode in")',
+    to: 'getByLabel("Label selector").first().fill("mode in")',
+  },
+  {
+    reason: "text for people",
+    why: "The dashboard counts failed matches from the history.",
+    file: "tests/system/dashboard/browser.test.ts",
+    from: "/^Matches0 failed recently/",
+    to: "/^Matches(At least )?0 failed/",
+  },
+  {
+    reason: "text for people",
+    why: "The dashboard shows a failure's cause before its server.",
+    file: "tests/system/dashboard/browser.test.ts",
+    from: ".*SIGKILL.*<b id=markup>",
+    to: "(?<=SIGKILL.*).*<b id=markup>",
+  },
+  {
+    reason: "text for people",
+    why: "The dashboard says when the history may lack matches.",
+    file: "tests/system/dashboard/matches.test.ts",
+    from: '"0 running · 1 ended"',
+    to: '"0 running · At least 1 ended"',
+  },
 ];
 
+const IN_GROUPS = "An autoscaler reads servers in groups.";
+
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
-export const REPAIRS: readonly Edit[] = [];
+export const REPAIRS: readonly Edit[] = [
+  {
+    why: "The wrapper asks its SDK server whether the match has ended, on an internal route.",
+    file: "tests/system/games/wrapper.test.ts",
+    from: '!path.includes("&stopStep=")',
+    to: "!/&(?:stopStep=|hasEnded)/.test(path)",
+  },
+  {
+    why: IN_GROUPS,
+    file: "src/controllers/fleetautoscaler/testing/fleet-view-fixture.ts",
+    from: "import type { CapacityKind, FleetView } from",
+    to: "import { type CapacityKind, copiesOf, type FleetView } from",
+  },
+  {
+    why: IN_GROUPS,
+    file: "src/controllers/fleetautoscaler/testing/fleet-view-fixture.ts",
+    from: "servers: () => servers,",
+    to: "servers: () => servers, groups: () => servers.map((server) => copiesOf(server)),",
+  },
+  {
+    why: IN_GROUPS,
+    file: "src/controllers/fleetautoscaler/testing/turnover.ts",
+    from: "import type { Start } from",
+    to: "import { copiesOf, type Start } from",
+  },
+  {
+    why: IN_GROUPS,
+    file: "src/controllers/fleetautoscaler/testing/turnover.ts",
+    from: "servers: () => named",
+    to: "groups: () => named.map((server) => copiesOf(server))",
+  },
+];

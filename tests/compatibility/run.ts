@@ -12,17 +12,20 @@ import { LAST_RELEASE } from "#tests/kubernetes/pod-cluster/last-release.ts";
 import { reportTotals, runVitest, type Totals } from "../../tools/tests/vitest.ts";
 import { DIFFERENCES, REPAIRS, SINCE } from "./differences.ts";
 import { applyEdit, checkReason } from "./edits.ts";
+import { keepBundledClient, linkMovedModules } from "./internal-paths.ts";
 import { selectSuites } from "./suites.ts";
 import { buildTree, fastCheckTestsOf, filesOf, type Part, useReleasedLibraries, whyUnloadable } from "./tree.ts";
 
 function editedTree(commit: string, part: Part): string {
   const tree = buildTree(ROOT, commit, part);
+  linkMovedModules(ROOT, commit, tree);
+  if (part === "old") keepBundledClient(ROOT, tree);
   useReleasedLibraries(ROOT, commit, tree);
   for (const edit of [...REPAIRS, ...DIFFERENCES]) applyEdit(tree, part, edit);
   return tree;
 }
 
-/** Property tests import internal modules, which a later release may move. Prints those that it leaves out. */
+/** Property tests import internal modules, which a later release may change. Prints those that it leaves out. */
 const loadable = (tree: string, files: readonly string[]): string[] =>
   files.filter((file) => {
     const reason = whyUnloadable(tree, file);
