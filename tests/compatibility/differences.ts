@@ -55,6 +55,20 @@ export const DIFFERENCES: readonly Difference[] = [
     from: '"0 running · 1 ended"',
     to: '"0 running · At least 1 ended"',
   },
+  {
+    reason: "corrected result",
+    why: "The dashboard asks the match service about a match ID. This cluster has none, and the dry run says so.",
+    file: "tests/system/dashboard/server.test.ts",
+    from: '{ runningOn: "busy", selectors: [] }',
+    to: "{ unknown: expect.any(String) }",
+  },
+  {
+    reason: "corrected result",
+    why: "That question is a POST, which changes nothing.",
+    file: "tests/system/dashboard/server.test.ts",
+    from: '[{ examples: ["idle"] }] });\n  expect(writes()).toEqual([]);',
+    to: '[{ examples: ["idle"] }] });\n  expect(writes().filter(([{ path }]) => !path.includes("getmatch"))).toEqual([]);',
+  },
 ];
 
 const IN_GROUPS = "An autoscaler reads servers in groups.";
@@ -90,5 +104,23 @@ export const REPAIRS: readonly Edit[] = [
     file: "src/controllers/fleetautoscaler/testing/turnover.ts",
     from: "servers: () => named",
     to: "groups: () => named.map((server) => copiesOf(server))",
+  },
+  {
+    why: "The totals of capacities follow the nodes.",
+    file: "tests/controller-harness/world.ts",
+    from: "new FleetCapacities(informers)",
+    to: "new FleetCapacities(informers, nodeCounts)",
+  },
+  {
+    why: "The function has moved.",
+    file: "tests/system/fleets/autoscaler.test.ts",
+    from: "#controllers/fleetautoscaler/wasm-plugin.ts",
+    to: "#plugins/download-module.ts",
+  },
+  {
+    why: "The CLI can ask a node agent for its usage. One of 0.12.0 has none.",
+    file: "tests/cli-harness/command-line.ts",
+    from: "  readonly matches =",
+    to: "  readonly usage = () => Promise.reject(new Error('no sample'));\n  readonly matches =",
   },
 ];
