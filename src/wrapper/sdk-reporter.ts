@@ -14,6 +14,8 @@ const STEP_TIMEOUT_MS = 500;
 const SHUTDOWN_TIMEOUT_MS = 10_000;
 /** How long the read before Shutdown can delay it. */
 const LAST_READ_MS = 2_000;
+/** How long Shutdown waits for a step before it that keeps failing. */
+const PATIENCE_MS = 6_000;
 const WATCH_PATH = "/watch/gameserver";
 const WATCH_RETRY_MS = 1_000;
 /** A quiet watch learns only through TCP keep-alive that its SDK server was replaced. */
@@ -66,13 +68,13 @@ export class SdkReporter {
   /**
    * Calls Shutdown, unless a read shows that `unless` holds. Each attempt has its own read, because a restarting SDK
    * server fails both. If only the read fails, the call is made: a sidecar may be waiting for it before it exits.
-   * Each attempt begins with `before`.
+   * Each attempt begins with `before`, which resolves with whether it has worked. If not, it is repeated first for a time.
    */
-  async shutdown(unless?: (server: ServerView) => boolean, before?: () => Promise<void>): Promise<void> {
-    const signal = AbortSignal.timeout(SHUTDOWN_TIMEOUT_MS);
+  async shutdown(unless?: (server: ServerView) => boolean, before?: () => Promise<boolean>): Promise<void> {
+    const [signal, patience] = [AbortSignal.timeout(SHUTDOWN_TIMEOUT_MS), AbortSignal.timeout(PATIENCE_MS)];
     try {
       for (; ; await systemClock.sleep(RETRY_MS, signal)) {
-        await before?.();
+        if (before && !(await before()) && !patience.aborted) continue;
         const server = unless && (await this.gameServer(AbortSignal.timeout(LAST_READ_MS)).catch(() => undefined));
         if ((server && unless(server)) || (await this.#call("POST", "/shutdown", signal))) return;
       }
@@ -112,9 +114,15 @@ export class SdkReporter {
     this.#sentSteps = Promise.all([this.#sentSteps, this.#report(warning)]);
   }
 
-  /** With `codeUnseen`, also reports that a script has hidden the game's exit code. Only Stadion's SDK server answers. */
-  async hasMatchEnded(flag: "hasEnded" | "codeUnseen" = "hasEnded"): Promise<boolean> {
-    return (await this.#report(flag)) === "stop";
+  /** Only Stadion's SDK server answers. */
+  async hasMatchEnded(): Promise<boolean> {
+    return (await this.#report("hasEnded")) === "stop";
+  }
+
+  /** Reports that a script has hidden the game's exit code. Resolves with whether the exit code must show that, or undefined if the report has failed. */
+  async reportUnseenCode(): Promise<boolean | undefined> {
+    const order = await this.#report("codeUnseen");
+    return order === undefined || order === "wait" ? undefined : order === "stop";
   }
 
   /** Resolves with the order, or with undefined if the call fails. */

@@ -79,8 +79,11 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   // A failed container could be seen before the Shutdown, and would count as a crash.
   const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
   let isCodeLost = false;
-  const reportUnseenCode = async (): Promise<void> => {
-    if (isNormal && game.isCodeUnseen) isCodeLost ||= await sdk.hasMatchEnded("codeUnseen");
+  const reportUnseenCode = async (): Promise<boolean> => {
+    if (!isNormal || !game.isCodeUnseen || isCodeLost) return true;
+    const mustShow = await sdk.reportUnseenCode();
+    isCodeLost = mustShow === true;
+    return mustShow !== undefined;
   };
   if (wasReady && exit.cause !== "Crashed") await sdk.shutdown(isCutShort ? isInMatch : undefined, reportUnseenCode);
   await game.flush();

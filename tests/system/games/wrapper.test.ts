@@ -155,6 +155,24 @@ test("a script that exits normally after a stop has not completed its match", { 
   expect(lifecycle().slice(1)).toEqual(["/gameserver"]);
 });
 
+test.for<[string, (response: ServerResponse, attempt: number) => unknown, number]>([
+  ["refused at first", (response, attempt) => response.end(attempt > 1 ? "stop" : "wait"), 198],
+  ["unanswered at first", (response, attempt) => attempt > 1 && response.end("stop"), 198],
+  ["always refused", (response) => response.end("wait"), 0],
+])("a report of a hidden exit code that is %s is repeated before Shutdown", async ([, respond, code]) => {
+  let attempts = 0;
+  intercept = (path, response) => path.endsWith("&codeUnseen") && [respond(response, ++attempts)];
+  const port = String(await freePort());
+  const game = `"${process.execPath}" -e 'net.createServer().listen(${port}, "127.0.0.1")'`;
+  const script = `trap 'kill $!; wait; exit 0' TERM; ${game} & wait`;
+  await using wrapper = wrap([`--ready-on-port=${port}`, "--protocol=TCP", ...shell(script)]);
+  await wrapper.prints(/is Ready/);
+  wrapper.signal("SIGTERM");
+  expect(await wrapper.ended).toMatchObject({ code });
+  expect(attempts).toBeGreaterThan(1);
+  expect(lifecycle().at(-1)).toBe("/shutdown");
+});
+
 test.for([
   ["fails", (response: ServerResponse) => response.writeHead(500).end()],
   ["never ends", (response: ServerResponse) => response.writeHead(200).write("{")],
