@@ -8,7 +8,9 @@ import type { Sandbox } from "./sandbox.ts";
 import { loadImages } from "./start.ts";
 
 const TOOLS =
-  "sh bash cat tee tail sleep timeout date touch rm mkdir mkfifo setsid setpriv su script tini dumb-init".split(" ");
+  "sh bash cat tee tail sleep nice timeout date touch rm mkdir mkfifo setsid setpriv su script tini dumb-init".split(
+    " ",
+  );
 /** The system's own, because the first on PATH can be a version manager's script. */
 const PYTHON = "/usr/bin/python3";
 const PYTHON_LIBRARY = "/usr/lib/python3.*/{,collections/,encodings/,re/}*.py";
