@@ -69,6 +69,30 @@ export const DIFFERENCES: readonly Difference[] = [
     from: '[{ examples: ["idle"] }] });\n  expect(writes()).toEqual([]);',
     to: '[{ examples: ["idle"] }] });\n  expect(writes().filter(([{ path }]) => !path.includes("getmatch"))).toEqual([]);',
   },
+  {
+    reason: "upgrade step",
+    why: "A result's `confirm()` confirms its match by name, and no longer repeats the allocation.",
+    file: "tests/clients/scenarios/failures.ts",
+    from: "expect(first.posts.at(-1)?.body).toMatchObject({ confirm: true });",
+    to: "expect(first.posts.at(-1)?.body).toMatchObject({ gameServerName: result.name });",
+    clients: "new",
+  },
+  {
+    reason: "upgrade step",
+    why: "A read by ID fails if two servers have an equal claim to it.",
+    file: "tests/clients/scenarios/current-server.ts",
+    from: "expect((await client.allocate(CLAIMED)).name).toBe((await client.getMatch(match)).name);",
+    to: 'await expect(client.getMatch(match)).rejects.toMatchObject({ kind: "InvalidRequest" });',
+    clients: "new",
+  },
+  {
+    reason: "upgrade step",
+    why: "So does a join by ID, so one server must replace the other.",
+    file: "tests/clients/scenarios/joins.ts",
+    from: "for (const { url } of [second, first]) await (await open({ url })).allocate(match);",
+    to: 'await (await open({ url: second.url })).allocate(match);\nawait (await open({ url: first.url })).allocate({ ...match, replaces: "far" });',
+    clients: "new",
+  },
 ];
 
 const IN_GROUPS = "An autoscaler reads servers in groups.";
