@@ -89,12 +89,13 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: "upgrade step",
     why: "So does a join by ID, so one server must replace the other.",
     file: "tests/clients/scenarios/joins.ts",
-    from: "for (const { url } of [second, first]) await (await open({ url })).allocate(match);",
-    to: 'await (await open({ url: second.url })).allocate(match);\nawait (await open({ url: first.url })).allocate({ ...match, replaces: "far" });',
+    from: "in each.\n    for (const { url } of [second, first]) await (await open({ url })).allocate(match);",
+    to: 'in each.\nawait (await open({ url: second.url })).allocate(match);\nawait (await open({ url: first.url })).allocate({ ...match, replaces: "far" });',
     clients: "new",
   },
 ];
 
+const FOLLOW_NODES = "The totals of capacities follow the nodes.";
 const IN_GROUPS = "An autoscaler reads servers in groups.";
 
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
@@ -130,7 +131,7 @@ export const REPAIRS: readonly Edit[] = [
     to: "groups: () => named.map((server) => copiesOf(server))",
   },
   {
-    why: "The totals of capacities follow the nodes.",
+    why: FOLLOW_NODES,
     file: "tests/controller-harness/world.ts",
     from: "new FleetCapacities(informers)",
     to: "new FleetCapacities(informers, nodeCounts)",
@@ -146,5 +147,11 @@ export const REPAIRS: readonly Edit[] = [
     file: "tests/cli-harness/command-line.ts",
     from: "  readonly matches =",
     to: "  readonly usage = () => Promise.reject(new Error('no sample'));\n  readonly matches =",
+  },
+  {
+    why: FOLLOW_NODES,
+    file: "tests/controller-harness/autoscaler-bench.ts",
+    from: "counts: new Map(),",
+    to: "counts: new Map(), subscribeToAvailability: () => {},",
   },
 ];
