@@ -81,8 +81,8 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: "upgrade step",
     why: "A read by ID fails if two servers have an equal claim to it.",
     file: "tests/clients/scenarios/current-server.ts",
-    from: "expect((await client.allocate(CLAIMED)).name).toBe((await client.getMatch(match)).name);",
-    to: 'await expect(client.getMatch(match)).rejects.toMatchObject({ kind: "InvalidRequest" });',
+    from: "await warm(open, url);\n    expect((await client.allocate(CLAIMED)).name).toBe((await client.getMatch(match)).name);",
+    to: 'await open({ url });\nawait expect(client.getMatch(match)).rejects.toMatchObject({ kind: "InvalidRequest" });',
     clients: "new",
   },
   {
