@@ -3,6 +3,7 @@ import type { Node, Taint } from "#api/core/node.ts";
 import { barringTaint, nodeMatches, nodePreference, tolerates } from "#api/core/node-affinity.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { type Amounts, hostPortsOf, isProcessNode, requestsOf } from "#api/core/pod-requests.ts";
+import { deepEqual } from "#api/meta/equality.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { type MatchingPods, type PodAffinity, podAffinityOf } from "./decide-affinity.ts";
 
@@ -22,28 +23,38 @@ export interface Candidate {
 
 export type Choice =
   | { readonly node: string }
-  /** `0/3 nodes are available: 1 Insufficient cpu, 2 Too many pods.` */
-  | { readonly node?: undefined; readonly message: string };
+  | {
+      readonly node?: undefined;
+      /** `0/3 nodes are available: 1 Insufficient cpu, 2 Too many pods.` */
+      readonly message: string;
+      /** False if empty nodes would give the same reasons. */
+      readonly dependsOnPods: boolean;
+    };
 
 const UNSCHEDULABLE: Taint = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" };
+const NO_LOAD: Load = { pods: 0, requested: () => 0n, holdsPort: () => false, matching: () => 0 };
+const NO_AFFINITY: PodAffinity = { unmet: () => false, repelled: () => false, preference: () => 0 };
 
 /** Deterministic: ties go to the node with fewer pods, then to the first by name. */
 export function chooseNode(pod: Pod, candidates: readonly Candidate[]): Choice {
-  if (candidates.length === 0) return { message: "no nodes available to schedule pods" };
+  if (candidates.length === 0) return { message: "no nodes available to schedule pods", dependsOnPods: false };
   const affinity = podAffinityOf(pod, candidates);
   const ports = hostPortsOf(pod);
   const requests = { process: requestsOf(pod, true), container: requestsOf(pod, false) };
-  const counts = new Map<string, number>();
-  const fitting: Candidate[] = [];
-  for (const candidate of candidates) {
-    const wanted = isProcessNode(candidate.node) ? requests.process : requests.container;
-    const obstacles = obstaclesAt(pod, candidate, ports, wanted, affinity);
-    for (const obstacle of obstacles) counts.set(obstacle, (counts.get(obstacle) ?? 0) + 1);
-    if (obstacles.length === 0) fitting.push(candidate);
-  }
+  const obstaclesOn = (each: Candidate, terms: PodAffinity): readonly string[] =>
+    obstaclesAt(pod, each, ports, isProcessNode(each.node) ? requests.process : requests.container, terms);
+  const obstacles = candidates.map((each) => obstaclesOn(each, affinity));
+  const fitting = candidates.filter((_, at) => obstacles[at]?.length === 0);
   if (fitting.length > 0) return { node: rank(pod, fitting, affinity).reduce((a, b) => (isBetter(b, a) ? b : a)).name };
-  const reasons = [...counts].map(([reason, count]) => `${count} ${reason}`).sort();
-  return { message: `0/${candidates.length} nodes are available: ${reasons.join(", ")}.` };
+  const reasons = [...Map.groupBy(obstacles.flat(), String)]
+    .map(([reason, { length }]) => `${length} ${reason}`)
+    .sort();
+  return {
+    message: `0/${candidates.length} nodes are available: ${reasons.join(", ")}.`,
+    dependsOnPods: candidates.some(
+      ({ node }, at) => !deepEqual(obstacles[at], obstaclesOn({ node, load: NO_LOAD }, NO_AFFINITY)),
+    ),
+  };
 }
 
 /** The reasons from the first filter that fails, in kube-scheduler's order. Empty if the pod fits. */

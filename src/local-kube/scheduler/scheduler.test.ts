@@ -115,6 +115,24 @@ describe("the scheduler", () => {
     expect(await nodeOf("p")).toBe("a");
   });
 
+  test("keeps the reasons current for a pod that is too large, and binds it when its node grows", async () => {
+    const { client, advanceTime, addNode, nodeOf, conditionOf } = await startCluster();
+    await addNode("a", 1);
+    await client.create(PODS, pod("first"));
+    await advanceTime();
+    const containers = [{ name: "game", image: "game", resources: { requests: { cpu: "8" } } }];
+    await client.create(PODS, pod("large", undefined, { containers }));
+    await advanceTime();
+    expect((await conditionOf("large"))?.message).toContain("1 Insufficient cpu, 1 Too many pods.");
+    await client.delete(PODS, "default", "first", { gracePeriodSeconds: 0 });
+    await advanceTime();
+    expect((await conditionOf("large"))?.message).toBe("0/1 nodes are available: 1 Insufficient cpu.");
+    const patch = { status: { capacity: { cpu: "8" }, allocatable: { cpu: "8" } } };
+    await client.patch(NODES, "", "a", { type: "merge", patch }, "status");
+    await advanceTime();
+    expect(await nodeOf("large")).toBe("a");
+  });
+
   test.each([
     ["was bound", pod("p", 7001)],
     ["waited for a port", pod("p", 7000)],

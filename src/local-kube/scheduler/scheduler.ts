@@ -1,5 +1,5 @@
 /**
- * Assigns pods to nodes. A pod is tried when it is created, when resources are freed, and once a minute while
+ * Assigns pods to nodes. A pod is tried when it is created, when a change could make it fit, and once a minute while
  * unschedulable. Decisions are recorded immediately in `ClusterLoad`, so that many bindings can be in flight.
  */
 
@@ -57,6 +57,8 @@ class Scheduler implements Runnable {
   readonly #queue: Controller;
   /** Keys of unschedulable pods, in the order in which they failed. */
   readonly #waiting = new Set<string>();
+  /** Like `#waiting`, for pods that would not fit on empty nodes either. Only a change to a node helps them. */
+  readonly #waitingForNode = new Set<string>();
   #cancelRetry: (() => void) | undefined;
   /** When pods started waiting with no node in the cluster. */
   #noNodesSince: number | undefined;
@@ -92,19 +94,27 @@ class Scheduler implements Runnable {
   #observe(pod: Pod): void {
     if (this.#load.observe(pod)) this.#retrySoon();
     const key = objectKey(pod);
-    if (!wantsNode(pod)) this.#waiting.delete(key);
-    else if (!this.#waiting.has(key)) this.#queue.enqueue(key);
+    if (!wantsNode(pod)) this.#stopWaiting(key);
+    else if (!this.#waiting.has(key) && !this.#waitingForNode.has(key)) this.#queue.enqueue(key);
+  }
+
+  #stopWaiting(key: string): void {
+    this.#waiting.delete(key);
+    this.#waitingForNode.delete(key);
   }
 
   #gone(pod: Pod): void {
-    this.#waiting.delete(objectKey(pod));
+    this.#stopWaiting(objectKey(pod));
     if (this.#load.forget(pod.metadata.uid ?? "")) this.#retrySoon();
   }
 
   #nodeChanged(node: Node, old?: Node): void {
     this.#noNodesSince = undefined;
     this.#load.setNode(node);
-    if (!old || !deepEqual(decisive(node), decisive(old))) this.#retrySoon();
+    if (old && deepEqual(decisive(node), decisive(old))) return;
+    for (const key of this.#waitingForNode) this.#waiting.add(key);
+    this.#waitingForNode.clear();
+    this.#retrySoon();
   }
 
   /** Retries unschedulable pods, because resources may have been freed. */
@@ -126,7 +136,8 @@ class Scheduler implements Runnable {
     const candidates = this.#load.candidates();
     const choice = chooseNode(pod, candidates);
     if (choice.node === undefined) {
-      this.#waiting.add(key);
+      this.#stopWaiting(key);
+      (choice.dependsOnPods ? this.#waiting : this.#waitingForNode).add(key);
       if (candidates.length === 0) {
         this.#noNodesSince ??= this.#options.clock.monotonic();
         const left = this.#noNodesSince + NO_NODE_MS - this.#options.clock.monotonic();
@@ -135,7 +146,7 @@ class Scheduler implements Runnable {
       await this.#reportUnschedulable(pod, choice.message);
       return { requeueAfterMs: RETRY_MS };
     }
-    this.#waiting.delete(key);
+    this.#stopWaiting(key);
     // Record the choice synchronously, so that the next decision includes it.
     this.#load.assume(pod, choice.node);
     return this.#bind(pod, choice.node);

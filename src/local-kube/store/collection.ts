@@ -1,6 +1,10 @@
 import { ChangeHistory } from "./change-history.ts";
-import { type Change, RevisionExpired, type StoredObject } from "./objects.ts";
+import { LabelIndex } from "./label-index.ts";
+import { type Change, type Label, RevisionExpired, type StoredObject } from "./objects.ts";
 import { inScope, WatchHub, type WatchScope } from "./watch-hub.ts";
+
+/** Every write updates each index, and a client can select by any label. */
+const MAX_INDEXES = 8;
 
 /**
  * The committed objects of one collection, with its history and watchers. Keys are sorted lazily on list, because
@@ -16,6 +20,8 @@ export class Collection {
   #lacking = false;
   /** All objects in key order, cached until the next change. */
   #list: readonly StoredObject[] | undefined;
+  /** By label, for the labels that lists have selected by. The least recently used comes first. */
+  readonly #indexes = new Map<string, LabelIndex>();
   readonly #history: ChangeHistory;
   readonly #hub: WatchHub;
 
@@ -41,9 +47,14 @@ export class Collection {
   load(key: string, stored: StoredObject): void {
     this.#byKey.set(key, stored);
     this.#added.add(key);
+    this.#indexes.clear();
   }
 
-  list(namespace?: string): readonly StoredObject[] {
+  list(namespace?: string, label?: Label): readonly StoredObject[] {
+    if (label) {
+      const keys = [...this.#indexOf(label.key).keysWith(label.value)];
+      return this.#objectsAt(keys.filter((key) => inScope({ namespace }, key)).sort());
+    }
     this.#sort();
     if (namespace === undefined) {
       this.#list ??= this.#objectsAt(this.#keys);
@@ -55,6 +66,8 @@ export class Collection {
 
   /** Makes a committed change visible. Changes of a collection come in order of their revisions. */
   apply(key: string, change: Change): void {
+    const after = change.type === "DELETED" ? undefined : change.stored;
+    for (const index of this.#indexes.values()) index.update(key, this.#byKey.get(key), after);
     if (change.type === "DELETED") {
       this.#byKey.delete(key);
       if (!this.#added.delete(key)) this.#lacking = true;
@@ -77,6 +90,15 @@ export class Collection {
 
   close(): void {
     this.#hub.close();
+  }
+
+  #indexOf(label: string): LabelIndex {
+    const index = this.#indexes.get(label) ?? new LabelIndex(label, this.#byKey);
+    this.#indexes.delete(label);
+    this.#indexes.set(label, index);
+    const [oldest = ""] = this.#indexes.keys();
+    if (this.#indexes.size > MAX_INDEXES) this.#indexes.delete(oldest);
+    return index;
   }
 
   /** The index of `key`, or its insertion point. */

@@ -14,6 +14,7 @@ import { EventRing, type RingLimits } from "./event-ring.ts";
 import { GroupCommit, type PendingWrite, rowKey } from "./group-commit.ts";
 import {
   type Change,
+  type Label,
   MAX_OBJECT_BYTES,
   type Mutation,
   type Objects,
@@ -97,8 +98,8 @@ export class ObjectStore implements Objects {
     return this.#collections.get(collection)?.get(key);
   }
 
-  list(collection: string, namespace?: string): readonly StoredObject[] {
-    return this.#collections.get(collection)?.list(namespace) ?? [];
+  list(collection: string, namespace?: string, label?: Label): readonly StoredObject[] {
+    return this.#collections.get(collection)?.list(namespace, label) ?? [];
   }
 
   collections(): readonly string[] {

@@ -24,6 +24,11 @@ export interface Change {
  */
 export type Mutation = JsonObject | "delete" | undefined;
 
+export interface Label {
+  readonly key: string;
+  readonly value: string;
+}
+
 export interface WriteResult {
   /** The resulting version; undefined after a deletion. */
   readonly stored: StoredObject | undefined;
@@ -58,8 +63,8 @@ export class ObjectTooLarge extends Error {
  */
 export interface Objects {
   get(collection: string, key: string): StoredObject | undefined;
-  /** Ordered by key. `namespace` absent: all. */
-  list(collection: string, namespace?: string): readonly StoredObject[];
+  /** Ordered by key. `namespace` absent: all. With `label`, only the objects that have it, at a cost that follows their number. */
+  list(collection: string, namespace?: string, label?: Label): readonly StoredObject[];
   /**
    * The revision from which to watch after a list, without missing or repeating a change. A watcher blocked in `next()`
    * has received all changes up to it, so it is also valid for a bookmark.

@@ -27,7 +27,7 @@ export class CustomResources {
     this.#log = log;
     this.objects = {
       get: (collection, key) => objects.get(collection, key),
-      list: (collection, namespace) => objects.list(collection, namespace),
+      list: (...selection) => objects.list(...selection),
       revision: (collection) => objects.revision(collection),
       watch: (collection, options) => objects.watch(collection, options),
       collections: () => objects.collections(),

@@ -79,6 +79,6 @@ export function selectStored(
   const place = resource.definition.namespaced ? (namespace ?? selection.namespace) : undefined;
   const pinned = selection.name !== undefined && (place !== undefined || !resource.definition.namespaced);
   const one = pinned ? objects.get(resource.collection, keyOf(place, selection.name as string)) : undefined;
-  const candidates = pinned ? (one ? [one] : []) : objects.list(resource.collection, place);
+  const candidates = pinned ? (one ? [one] : []) : objects.list(resource.collection, place, selection.label);
   return matches ? candidates.filter(({ object }) => matches(shown(resource, object))) : candidates;
 }

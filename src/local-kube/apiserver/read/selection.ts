@@ -3,6 +3,7 @@
 import { type JsonObject, memberOf } from "#api/meta/json.ts";
 import { labelSelectorMatcher, parseLabelSelector, SelectorError } from "#api/meta/label-selector.ts";
 import { badRequest } from "#api/meta/status.ts";
+import type { Label } from "../../store/objects.ts";
 import { type FieldSelectorTerm, parseFieldSelector } from "../field-selector.ts";
 import { metaOf, textAt } from "../resources/object-fields.ts";
 import type { ServedResource } from "../resources/served-resource.ts";
@@ -14,6 +15,8 @@ export interface Selection {
   readonly name?: string;
   /** Only objects of this namespace can match. */
   readonly namespace?: string;
+  /** Only objects with this label can match. */
+  readonly label?: Label;
 }
 
 /** The selection that a query asks for. Throws BadRequest on a malformed selector or a field that cannot be selected by. */
@@ -24,16 +27,17 @@ export function selectionOf(resource: ServedResource, query: URLSearchParams): S
   try {
     const terms = parseFieldSelector(fields);
     const tests = terms.map((term) => fieldTest(resource, term));
-    if (labels !== "") {
-      const matcher = labelSelectorMatcher(parseLabelSelector(labels));
-      tests.push((object) => matcher(metaOf(object).labels));
-    }
+    const requirements = parseLabelSelector(labels);
+    const matcher = labelSelectorMatcher(requirements);
+    tests.push((object) => matcher(metaOf(object).labels));
+    const equality = requirements.find(({ operator, values }) => operator === "In" && values.length === 1);
     const pinned = (field: string) =>
       terms.find((each) => each.path === field && each.operator !== "!=" && each.value !== "")?.value;
     return {
       matches: (object) => tests.every((test) => test(object)),
       name: pinned("metadata.name"),
       namespace: pinned("metadata.namespace"),
+      label: equality && { key: equality.key, value: equality.values[0] ?? "" },
     };
   } catch (error) {
     if (!(error instanceof SelectorError)) throw error;
