@@ -157,10 +157,13 @@ export function toAllocation(body: Body, endpoint: string, plan: Plan, confirm: 
 const int64 = (text: string | undefined): bigint => BigInt(text ?? 0);
 
 /** `JSON.stringify` refuses a `bigint`. The method is on the innermost object, so copies and parts of a result work too. */
-const storable = <T extends Record<string, unknown>>(fields: T): T =>
-  Object.defineProperty(fields, "toJSON", {
-    value: () => mapValues(fields, (value) => (typeof value === "bigint" ? String(value) : value)),
-  });
+const storable = <T extends Record<string, unknown>>(fields: T): T => Object.defineProperty(fields, "toJSON", TO_JSON);
+
+const TO_JSON: PropertyDescriptor = {
+  value(this: Record<string, unknown>): Record<string, unknown> {
+    return mapValues(this, (value) => (typeof value === "bigint" ? String(value) : value));
+  },
+};
 
 export const mapValues = <From, To>(
   map: Record<string, From> | undefined,
