@@ -19,11 +19,11 @@ export const endedMatches: Group = {
     await inParallel(stage.size, async (index) => {
       const match = await startMatch(stage, { fleet });
       await askForState(stage.api, match.name, index % 5 === 0 ? "Unhealthy" : "Shutdown");
+      if (index === 1) stage.names.completed = match.matchId ?? "";
     });
     stage.ended.push(...stage.matches.splice(0));
     await untilFull(stage, fleet);
     nameMatch(stage, stage.endedMatch(0));
-    stage.names.completed = stage.ended[1]?.matchId ?? "";
   },
   rows: [
     ...page("overview"),
