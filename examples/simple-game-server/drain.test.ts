@@ -34,7 +34,7 @@ test("only a changed warning is announced, and the match ends five seconds befor
   expect(match.finish).toHaveBeenCalledOnce();
 });
 
-test("with --drain, the game warns its players and shuts down before the deadline", async () => {
+test("with --drain, the game warns its players and shuts down before the deadline", { tags: "extra" }, async () => {
   const { api, port, state } = await play(["--drain"]);
   await expect.poll(state, ready).toBe("RequestReady");
   const received: string[] = [];

@@ -36,7 +36,9 @@ const histories = fc.tuple(fc.array(visit, { maxLength: 16, size: "max" }), fc.n
       .slice(dropped),
 );
 
-test("a check finds the same violations as the simulation's judge, and tells the same stories", async () => {
+test("a check finds the same violations as the simulation's judge, and tells the same stories", {
+  tags: "extra",
+}, async () => {
   const broken = new Set<string>();
   await fc.assert(
     fc.property(histories, (history) => {

@@ -8,7 +8,9 @@ import type { Frame } from "./protocol.ts";
 import { parseViewQuery } from "./view-query.ts";
 import { streamView } from "./view-stream.ts";
 
-test("a page that stays open shows the same as a new one, also after its objects were gone for a while", async () => {
+test("a page that stays open shows the same as a new one, also after its objects were gone for a while", {
+  tags: "extra",
+}, async () => {
   const world = await withFleet(fleetOf("arena", 1));
   const { clock } = world;
   const { client } = world.api;

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -37,7 +38,7 @@ function writeCredentials({ path }: DataFolder): void {
   writeFileSync(join(path, "token"), "secret\n");
 }
 
-test("a new folder is accessible only to its owner", async () => {
+test("a new folder is accessible only to its owner", { tags: "main" }, async () => {
   const folder = await open(join(home, "deep", "d"));
   expect(folder).toMatchObject({ path: join(home, "deep", "d"), isNew: true });
   expect(modeOf(folder.path)).toBe(0o700);

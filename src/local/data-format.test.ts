@@ -23,7 +23,7 @@ async function unpack() {
   return { folder, listed };
 }
 
-test("every object of a format 1 store is served unchanged", async () => {
+test("every object of a format 1 store is served unchanged", { tags: "extra" }, async () => {
   const { folder, listed } = await unpack();
   onTestFinished((await open(folder)).close);
   const transport = httpTransport({ socketPath: apiSocket(folder) });

@@ -28,16 +28,20 @@ test("a process belongs to a game by its own variable, and not by the text of an
   expect(await membersOf({ variable: `${entry}\0` })).toEqual(new Set([own]));
 });
 
-test.runIf(onPath("cc"))("a process whose main thread has exited still runs, and belongs to its game", async () => {
-  await using folder = await mkdtempDisposable(join(tmpdir(), "stadion-threads-"));
-  const program = join(folder.path, "game");
-  const input = `#include <pthread.h>
+test.runIf(onPath("cc"))(
+  "a process whose main thread has exited still runs, and belongs to its game",
+  { tags: "extra" },
+  async () => {
+    await using folder = await mkdtempDisposable(join(tmpdir(), "stadion-threads-"));
+    const program = join(folder.path, "game");
+    const input = `#include <pthread.h>
     #include <unistd.h>
     void *play(void *none) { write(1, "\\n", 1); pause(); return none; }
     int main(void) { pthread_t thread; pthread_create(&thread, 0, play, 0); pthread_exit(0); }`;
-  execFileSync("cc", ["-pthread", "-o", program, "-x", "c", "-"], { input });
-  const pid = await start(program, [], {});
-  await expect.poll(() => readStat(pid)?.state).toBe("Z");
-  expect(isRunning(pid)).toBe(true);
-  expect(await membersOf({ pid: process.pid, variable: "NONE=" })).toContain(pid);
-});
+    execFileSync("cc", ["-pthread", "-o", program, "-x", "c", "-"], { input });
+    const pid = await start(program, [], {});
+    await expect.poll(() => readStat(pid)?.state).toBe("Z");
+    expect(isRunning(pid)).toBe(true);
+    expect(await membersOf({ pid: process.pid, variable: "NONE=" })).toContain(pid);
+  },
+);

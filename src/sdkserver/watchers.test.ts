@@ -7,7 +7,9 @@ import { serve } from "./testing/shared-server-fixture.ts";
 
 const never = new AbortController().signal;
 
-it("a thousand stalled watchers share a bounded set of versions, and each ends with the newest", async () => {
+it("a thousand stalled watchers share a bounded set of versions, and each ends with the newest", {
+  tags: "extra",
+}, async () => {
   const { api, session } = startSession();
   const watches = Array.from({ length: 1000 }, () => session.watch(never));
   await Promise.all(watches.map((watch) => watch.next()));

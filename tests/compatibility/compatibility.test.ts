@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -25,6 +26,7 @@ function write(folder: string, paths: string[], text: string) {
 
 test.runIf(onPath("git")).for(["old", "new"] as const)(
   "a tree has the old tests, the new programs and the %s clients",
+  { tags: "main" },
   (clients) => {
     const checkout = newFolder();
     const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();

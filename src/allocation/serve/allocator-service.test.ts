@@ -165,7 +165,7 @@ test.each(["gRPC", "REST"])(
   },
 );
 
-test("a gRPC deadline of years does not expire at once", async () => {
+test("a gRPC deadline of years does not expire at once", { tags: "extra" }, async () => {
   const { port } = await openTestService((await openTestCluster([])).allocate);
   const headers = { "grpc-timeout": "99999999H" };
   const response = createClient(AllocationService, connectTo(port)).allocate(

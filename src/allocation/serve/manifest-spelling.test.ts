@@ -98,7 +98,7 @@ test.each<[object, object]>([
   expect(actual).toEqual(expected);
 });
 
-test("limits and type checks apply to the manifest spellings", async () => {
+test("limits and type checks apply to the manifest spellings", { tags: "extra" }, async () => {
   const { port } = await openTestService((await openTestCluster([serverOf("a")])).allocate);
   const many = Array(MAX_SELECTORS + 1).fill({});
   const matchLabels = Object.fromEntries(Array.from({ length: MAX_CLAUSES + 1 }, (_, at) => [`k${at}`, ""]));

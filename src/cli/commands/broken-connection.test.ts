@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -46,7 +47,7 @@ const pod = {
 
 const BROKEN = "Lost the connection to the cluster; retrying …";
 
-test("watch reconnects after a broken connection and prints the current state", async () => {
+test("watch reconnects after a broken connection and prints the current state", { tags: "main" }, async () => {
   const { client, dataDir: cluster } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("a"));
   const { dataDir, cut } = await relay(join(cluster, "api.sock"));

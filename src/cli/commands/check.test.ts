@@ -36,7 +36,9 @@ async function openCluster() {
   };
 }
 
-test("where other callers could get its servers, it says so first, and needs consent beside other games", async () => {
+test("where other callers could get its servers, it says so first, and needs consent beside other games", {
+  tags: "extra",
+}, async () => {
   const { check, addFleet } = await openCluster();
   const hasRun = { code: 1, err: expect.stringMatching(/^Warning/), out: expect.stringContaining("NotReady") };
   expect(await check("--yes")).toMatchObject({ code: 2, err: expect.stringContaining("--image") });
@@ -46,7 +48,9 @@ test("where other callers could get its servers, it says so first, and needs con
   expect(await check("--image game --yes")).toMatchObject(hasRun);
 });
 
-test("removes the check of another machine or container only after it has expired, and never a user's copy", async () => {
+test("removes the check of another machine or container only after it has expired, and never a user's copy", {
+  tags: "extra",
+}, async () => {
   const { check, addFleet, client } = await openCluster();
   const heldUntil = (year: number, host = "another-machine") => ({
     labels: { [CHECK_LABEL]: "any" },

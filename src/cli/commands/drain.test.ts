@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -25,7 +26,9 @@ async function withNode() {
   return { ...line, add, spec: async () => (await client.get(NODES, "", "host")).spec };
 }
 
-test("drain cordons and taints the only node and waits for its matches, and --undo restores it", async () => {
+test("drain cordons and taints the only node and waits for its matches, and --undo restores it", {
+  tags: "main",
+}, async () => {
   const { start, run, client, add, spec } = await withNode();
   await Promise.all([add("match", "Allocated"), add("idle", "Ready"), add("elsewhere", "Allocated", "other")]);
   const running = start("drain");

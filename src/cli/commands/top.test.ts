@@ -86,7 +86,7 @@ test("top joins servers with their game's metrics, and adds them up for each fle
   expect((await run("top arena")).err).toContain("--fleet");
 });
 
-test("top says what to install, and what to check", async () => {
+test("top says what to install, and what to check", { tags: "extra" }, async () => {
   expect(await (await openKubernetes()).run("top")).toMatchObject({
     code: 1,
     err: expect.stringContaining("install metrics-server"),

@@ -63,7 +63,9 @@ test("does not duplicate the terminal's Ctrl-C, but forwards other signals", asy
   expect(receivedSignals()).toBe("");
 });
 
-test("a third Ctrl-C in quick succession kills a game that ignores SIGINT, and a signal that npm repeats counts once", async () => {
+test("a third Ctrl-C in quick succession kills a game that ignores SIGINT, and a signal that npm repeats counts once", {
+  tags: "extra",
+}, async () => {
   const { ended, send, receivedSignals, clock } = await start(["SIGINT"]);
   for (const [pause, times] of [
     [10_000, 1],

@@ -59,7 +59,7 @@ test("a kubelet's error in place of the log is reported", async () => {
   expect(await read(error)).toEqual({ lines: [], error: expect.stringContaining(error) });
 });
 
-test("a kubelet's error that ends a followed log is reported after the lines", async () => {
+test("a kubelet's error that ends a followed log is reported after the lines", { tags: "extra" }, async () => {
   const error = "failed to create fsnotify watcher: too many open files";
   expect(await read(START, GOAL + error)).toEqual({ lines: ["start", "goal"], error: expect.stringContaining(error) });
 });

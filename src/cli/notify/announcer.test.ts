@@ -28,7 +28,7 @@ test("a short crash loop gives one notice, and failures from before the start gi
   expect(play(2000, failing(all))).toMatchObject([{ count: 4, second: 22 }]);
 });
 
-test("an endless crash loop is counted whole, in a notice every 15 minutes", () => {
+test("an endless crash loop is counted whole, in a notice every 15 minutes", { tags: "extra" }, () => {
   const notices = play(2000, failing(Array.from({ length: 200 }, (_, at) => failure(at * 5))));
   expect(notices.map(({ second, count }) => [second, count])).toEqual([
     [60, 13],

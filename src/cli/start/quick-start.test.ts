@@ -65,7 +65,7 @@ test("a fleet that does not become Ready does not fail the start, which would en
   await making;
 });
 
-test("stops waiting when the fleet is deleted", async () => {
+test("stops waiting when the fleet is deleted", { tags: "extra" }, async () => {
   const { client, make, made } = await cluster(3);
   const making = make();
   await expect.poll(made).toBe(1);

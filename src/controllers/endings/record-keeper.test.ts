@@ -53,7 +53,9 @@ function start(recordOutput = true) {
   return { clock, api, faults, end, names, recorder };
 }
 
-test("a crash loop of 10,000 servers makes few requests and keeps the record of an earlier failed match", async () => {
+test("a crash loop of 10,000 servers makes few requests and keeps the record of an earlier failed match", {
+  tags: "extra",
+}, async () => {
   const { clock, api, end, names } = start();
   end("match", { inMatch: true });
   for (let server = 0; server < 10_000; server++) {

@@ -127,7 +127,9 @@ describe("PortAllocator", () => {
     expect(hostPorts(both)).toEqual([7000, 7001]);
   });
 
-  test("examines as many candidates with 10,000 servers on 100 nodes as for the first servers", () => {
+  test("examines as many candidates with 10,000 servers on 100 nodes as for the first servers", {
+    tags: "extra",
+  }, () => {
     let levels = 0;
     const ports = new PortAllocator(portRanges({ min: 7000, max: 7999 }), {
       namedRanges: true,

@@ -89,47 +89,55 @@ describe("a process that is killed while it writes", () => {
 const strace = spawnSync("strace", ["-f", "true"]).status === 0;
 
 describe("durability", () => {
-  test.skipIf(!strace)("each write is acknowledged only after its log is synced (needs strace)", () => {
-    const trace = join(folder, "trace");
-    const traced = ["-f", "-y", "-o", trace, "-e", "trace=write,pwrite64,fsync,fdatasync"];
-    const run = spawnSync("strace", [...traced, process.execPath, child, "answer", join(folder, "data")]);
-    expect(run.stdout.toString()).toBe("answer 0\nanswer 1\nanswer 2\nanswer 3\nanswer 4\n");
-    let unsynced = 0;
-    let syncs = 0;
-    let acknowledgements = 0;
-    const syncing = new Set<string>();
-    for (const line of readFileSync(trace, "utf8").split("\n")) {
-      const thread = line.split(" ", 1)[0] ?? "";
-      const ofLog = line.includes("objects.db-wal>");
-      if (ofLog && line.includes("pwrite64(")) unsynced++;
-      if (/ (fsync|fdatasync)\(/.test(line) && ofLog) {
-        if (line.includes("unfinished")) syncing.add(thread);
-        else if (line.endsWith("= 0")) [unsynced, syncs] = [0, syncs + 1];
+  test.skipIf(!strace)(
+    "each write is acknowledged only after its log is synced (needs strace)",
+    { tags: "extra" },
+    () => {
+      const trace = join(folder, "trace");
+      const traced = ["-f", "-y", "-o", trace, "-e", "trace=write,pwrite64,fsync,fdatasync"];
+      const run = spawnSync("strace", [...traced, process.execPath, child, "answer", join(folder, "data")]);
+      expect(run.stdout.toString()).toBe("answer 0\nanswer 1\nanswer 2\nanswer 3\nanswer 4\n");
+      let unsynced = 0;
+      let syncs = 0;
+      let acknowledgements = 0;
+      const syncing = new Set<string>();
+      for (const line of readFileSync(trace, "utf8").split("\n")) {
+        const thread = line.split(" ", 1)[0] ?? "";
+        const ofLog = line.includes("objects.db-wal>");
+        if (ofLog && line.includes("pwrite64(")) unsynced++;
+        if (/ (fsync|fdatasync)\(/.test(line) && ofLog) {
+          if (line.includes("unfinished")) syncing.add(thread);
+          else if (line.endsWith("= 0")) [unsynced, syncs] = [0, syncs + 1];
+        }
+        if (/(fsync|fdatasync) resumed/.test(line) && syncing.delete(thread) && line.endsWith("= 0"))
+          [unsynced, syncs] = [0, syncs + 1];
+        if (line.includes('"answer ')) {
+          expect({ unsynced, synced: syncs > 0 }).toEqual({ unsynced: 0, synced: true });
+          syncs = 0;
+          acknowledgements++;
+        }
       }
-      if (/(fsync|fdatasync) resumed/.test(line) && syncing.delete(thread) && line.endsWith("= 0"))
-        [unsynced, syncs] = [0, syncs + 1];
-      if (line.includes('"answer ')) {
-        expect({ unsynced, synced: syncs > 0 }).toEqual({ unsynced: 0, synced: true });
-        syncs = 0;
-        acknowledgements++;
-      }
-    }
-    expect(acknowledgements).toBe(5);
-  });
+      expect(acknowledgements).toBe(5);
+    },
+  );
 
-  test.skipIf(!strace)("a new database's header is synced before its log is written (needs strace)", () => {
-    const trace = join(folder, "trace");
-    const traced = ["-f", "-y", "-o", trace, "-e", "trace=pwrite64,fsync,fdatasync"];
-    spawnSync("strace", [...traced, process.execPath, child, "answer", join(folder, "data")]);
-    const steps = readFileSync(trace, "utf8")
-      .split("\n")
-      .flatMap((line) => {
-        const [, call, file] = /(pwrite64|fsync|fdatasync)\(\d+<[^>]*\/(objects\.db(?:-\w+)?)>/.exec(line) ?? [];
-        return call === undefined ? [] : [`${call === "pwrite64" ? "write" : "sync"} ${file}`];
-      });
-    const logged = steps.indexOf("write objects.db-wal");
-    const mainFileSteps = steps.slice(0, logged).filter((step) => step.endsWith(" objects.db"));
-    expect(mainFileSteps).toContain("write objects.db");
-    expect(mainFileSteps.at(-1)).toBe("sync objects.db");
-  });
+  test.skipIf(!strace)(
+    "a new database's header is synced before its log is written (needs strace)",
+    { tags: "extra" },
+    () => {
+      const trace = join(folder, "trace");
+      const traced = ["-f", "-y", "-o", trace, "-e", "trace=pwrite64,fsync,fdatasync"];
+      spawnSync("strace", [...traced, process.execPath, child, "answer", join(folder, "data")]);
+      const steps = readFileSync(trace, "utf8")
+        .split("\n")
+        .flatMap((line) => {
+          const [, call, file] = /(pwrite64|fsync|fdatasync)\(\d+<[^>]*\/(objects\.db(?:-\w+)?)>/.exec(line) ?? [];
+          return call === undefined ? [] : [`${call === "pwrite64" ? "write" : "sync"} ${file}`];
+        });
+      const logged = steps.indexOf("write objects.db-wal");
+      const mainFileSteps = steps.slice(0, logged).filter((step) => step.endsWith(" objects.db"));
+      expect(mainFileSteps).toContain("write objects.db");
+      expect(mainFileSteps.at(-1)).toBe("sync objects.db");
+    },
+  );
 });

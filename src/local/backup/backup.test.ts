@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import {
   chmodSync,
   mkdirSync,
@@ -66,7 +67,9 @@ async function withOnly(path: string): Promise<Buffer> {
   return readFileSync(join(cwd, "archive"));
 }
 
-test("restores every row and credential of a stopped cluster, readable only by the owner", async () => {
+test("restores every row and credential of a stopped cluster, readable only by the owner", {
+  tags: "main",
+}, async () => {
   const target = join(home, "restored");
   await restore(archive, target);
   expect(readdirSync(target)).toEqual(["allocator", "node", "store", "token"]);

@@ -41,7 +41,9 @@ async function oldFolder() {
   return { folder, files: () => ({ ca: read("ca.crt"), certificate: read("client.crt"), key: read("client.key") }) };
 }
 
-test("client certificates of earlier releases keep working when the CA gains a key identifier, and after a renewal", async () => {
+test("client certificates of earlier releases keep working when the CA gains a key identifier, and after a renewal", {
+  tags: "extra",
+}, async () => {
   const { folder, files } = await oldFolder();
   const old = files();
   const tls = await allocatorTls(folder, ["127.0.0.1"], { clock, log });
@@ -67,7 +69,7 @@ test("a renewal does not restore a CA that was removed from the trusted ones", a
   expect(clientAuthorities?.current.certificates).toEqual([]);
 });
 
-test("a failed renewal is retried after a minute, not after its own writes", async () => {
+test("a failed renewal is retried after a minute, not after its own writes", { tags: "extra" }, async () => {
   const { folder } = await oldFolder();
   for (const name of ["client.crt", "client.key"]) rmSync(join(folder, name));
   mkdirSync(join(folder, "client.key"));

@@ -6,7 +6,7 @@ import { MAX_CONNECTIONS, openServer } from "./listener.ts";
 /** How many connections a server has open. */
 const open = (server: Server) => new Promise((resolve) => server.getConnections((_, count) => resolve(count)));
 
-test("refuses connections beyond MAX_CONNECTIONS, and accepts another when one closes", async () => {
+test("refuses connections beyond MAX_CONNECTIONS, and accepts another when one closes", { tags: "extra" }, async () => {
   let [refused, makeRoomCalls] = [0, 0];
   const server = createServer((socket) => socket.on("error", () => {}).resume());
   const port = await openServer(

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { request as httpRequest } from "node:http";
 import { connect } from "node:net";
@@ -64,7 +65,9 @@ const call = async (url: string, init?: RequestInit) => {
 };
 
 describe("responses", () => {
-  it("writes proto names in order of declaration, every field, int64 as strings and unset messages as null", async () => {
+  it("writes proto names in order of declaration, every field, int64 as strings and unset messages as null", {
+    tags: "main",
+  }, async () => {
     const url = await serve({
       getGameServer: () => ({
         objectMeta: { name: "gs", generation: 9007199254740993n, labels: { b: "2", a: "1" } },

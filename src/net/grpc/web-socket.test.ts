@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
@@ -61,7 +62,7 @@ async function* silence(_request: unknown, { signal }: { signal: AbortSignal }) 
 }
 
 describe("a WebSocket", () => {
-  it("receives each result as one text message, and aborts the handler when it closes", async () => {
+  it("receives each result as one text message, and aborts the handler when it closes", { tags: "main" }, async () => {
     let ended = false;
     const more = Promise.withResolvers<void>();
     const port = await serve(async function* (_request, { signal }) {

@@ -8,7 +8,7 @@ test("warnings that total 4096 characters are sent in full", () => {
   expect(roundTrip(warnings)).toEqual(warnings);
 });
 
-test("above 4096 characters, each warning is truncated to 256 and the excess is dropped", () => {
+test("above 4096 characters, each warning is truncated to 256 and the excess is dropped", { tags: "extra" }, () => {
   expect(roundTrip(["a".repeat(5000), "b"])).toEqual(["a".repeat(256), "b"]);
   const many = Array.from({ length: 100_000 }, (_, each) => `unknown field "spec.unknown${each}"`.replaceAll('"', "'"));
   expect(roundTrip(many).length).toBeGreaterThan(100);

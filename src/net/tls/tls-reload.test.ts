@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -51,7 +52,7 @@ test.each<[string, (old: KeyAndCertificate) => Promise<KeyAndCertificate>]>([
     "a longer chain",
     async ({ key, certificate }) => ({ key, certificate: `${certificate}\n${authority.certificate}` }),
   ],
-])("a certificate that is renewed with %s is passed to onChange listeners", async (_, renew) => {
+])("a certificate that is renewed with %s is passed to onChange listeners", { tags: "main" }, async (_, renew) => {
   const files = filesIn(folder());
   const first = await issue("first");
   const second = await renew(first);

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -43,7 +44,7 @@ test.for([
   ["exec .venv/bin/python .venv/bin/serve", undefined],
   ["exec $PYTHON -m serve", undefined],
   ['./start --saves "@-saves" CMakeCache.txt', undefined],
-] as const)("a start script with: %s", async ([script, warning]) => {
+] as const)("a start script with: %s", { tags: "main" }, async ([script, warning]) => {
   const { warnings } = build({ ...VIRTUALENV, start: `#!/bin/sh\n${script}\n` });
   expect(await warnings("./start")).toEqual(warning ? [expect.stringMatching(warning)] : []);
 });

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { describe, expect, it } from "vitest";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import { FakeGameServerApi, gameServer } from "../testing/fake-gameserver-api.ts";
@@ -15,7 +16,7 @@ const api = () =>
   );
 
 describe("the published Node client", () => {
-  it("updates counters and lists, and reads back each change", async () => {
+  it("updates counters and lists, and reads back each change", { tags: "main" }, async () => {
     const { api: stored, server } = await serve({ api: api() });
     const { beta } = (await connect(server)) as unknown as { beta: Beta };
     expect(await beta.getCounterCount("rooms")).toBe(1);

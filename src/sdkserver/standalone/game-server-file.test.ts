@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,7 +20,7 @@ function write(content: string | Buffer): string {
 const read = (content: string | Buffer) => new GameServerFile(write(content), { gates: featureGates(), clock }).read();
 const warningsOf = async (content: string) => (await read(content)).warnings;
 
-test("warns about unknown fields with their path and a suggestion", async () => {
+test("warns about unknown fields with their path and a suggestion", { tags: "main" }, async () => {
   const misspelt = `
 metadata: { name: mine, lables: { a: b } }
 spec:

@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { expect, it } from "vitest";
 import { gameServer } from "../testing/fake-gameserver-api.ts";
 import { startSession } from "../testing/session-fixture.ts";
@@ -5,7 +6,7 @@ import { spaceFreeingChanges } from "./decide-size-limit.ts";
 
 const FULL = { code: "ResourceExhausted" };
 
-it("rejects only the annotation that would exceed the size limit", async () => {
+it("rejects only the annotation that would exceed the size limit", { tags: "main" }, async () => {
   const { api, clock, session } = startSession();
   await session.setAnnotation("x", "x".repeat(150_000));
   await clock.advance(0);

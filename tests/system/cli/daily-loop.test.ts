@@ -17,7 +17,9 @@ async function startMatch(flags = "", fleet = "my-game") {
   return { name: status.gameServerName as string, address: status.address, port: status.ports[0].port };
 }
 
-test("delete --drain keeps the running match, refuses new allocations, and can be run again after Ctrl-C", async () => {
+test("delete --drain keeps the running match, refuses new allocations, and can be run again after Ctrl-C", {
+  tags: "extra",
+}, async () => {
   expect(await cluster.tryStadion(`apply -f ${file}`)).toMatchObject({ code: 0, err: "" });
   const match = await startMatch(" --key k");
   await using first = cluster.startStadion(`delete -f ${file} --drain`);
@@ -53,7 +55,7 @@ test.for([
     "zsh",
     'compdef() {}; compadd() {}; _describe() { print $candidates }; eval "$(stadion completion zsh)"; words=(stadion get ns def) CURRENT=4 PREFIX=def; _stadion',
   ],
-] as const)("%s completes names", async ([shell, script], { skip }) => {
+] as const)("%s completes names", { tags: "extra" }, async ([shell, script], { skip }) => {
   const program = onPath(shell) ?? skip();
   const bin = join(cluster.home, shell);
   mkdirSync(bin);

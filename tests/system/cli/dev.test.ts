@@ -69,7 +69,9 @@ describe("with a command", () => {
     await isGone("mine");
   });
 
-  it("the game gets the developer's environment, working directory and port, and its exit code is returned", async () => {
+  it("the game gets the developer's environment, working directory and port, and its exit code is returned", {
+    tags: "extra",
+  }, async () => {
     const script = 'echo "$STUDIO $PORT $1 $STADION_PORT_DEFAULT $(pwd)"; exit 7';
     const { code, out } = await cluster.tryStadion(["dev", "--", "sh", "-c", script, "sh", "$(PORT)"], {
       env: { STUDIO: "ours", TEST: "ready" },

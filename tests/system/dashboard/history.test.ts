@@ -1,4 +1,7 @@
-/** The dashboard's list of matches, with and without a history. */
+/**
+ * The dashboard's list of matches, with and without a history.
+ * @module-tag extra
+ */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { MATCHHISTORIES, type StoredEnd } from "#api/endings/history.ts";
@@ -36,7 +39,9 @@ async function allocate(client: Client, matchId: string) {
   return client.update(GAMESERVERS, transition(idle, { type: "Allocate", request, now: NOW }));
 }
 
-test("filters the history by time, fleet and outcome, with the totals and gaps of the CLI", async () => {
+test("filters the history by time, fleet and outcome, with the totals and gaps of the CLI", {
+  tags: "main",
+}, async () => {
   const { client, call, expectFrame } = await setUp();
   const crashed = end("m-10", 8, { cause: "Crashed", stop: "None" });
   const killed = end("m-2", 2, { fleet: "duel", stop: "Failed", stopFailure: "Killed", stopExitCode: 137 });

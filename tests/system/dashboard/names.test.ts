@@ -1,4 +1,7 @@
-/** The dashboard's names for clusters, worlds and matches. */
+/**
+ * The dashboard's names for clusters, worlds and matches.
+ * @module-tag extra
+ */
 import { hash } from "node:crypto";
 import { test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
@@ -13,7 +16,9 @@ import { transition } from "#rules/match/transition.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
 import { setUp } from "./fixture.ts";
 
-test("lists the clusters with those that are down first, and takes its own name from its policy", async () => {
+test("lists the clusters with those that are down first, and takes its own name from its policy", {
+  tags: "main",
+}, async () => {
   const { client, expectFrame } = await setUp();
   const policy = (name: string, priority: number, allocationEndpoints?: string[]) =>
     client.create(GAMESERVERALLOCATIONPOLICIES, {

@@ -1,4 +1,7 @@
-/** What the dashboard remembers, and the limits on it. */
+/**
+ * What the dashboard remembers, and the limits on it.
+ * @module-tag extra
+ */
 
 import { EventEmitter, on } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
@@ -125,6 +128,7 @@ test.each<[string, number, Change[]]>([
   ["Deleted", 143, [server("MODIFIED", "Allocated", DELETING)]],
 ])(
   "the dashboard shows %s and exit code %i as the controller does, however its watches lag",
+  { tags: "main" },
   async (reason, exitCode, end) => {
     const changes = history(...RUNNING, ...end, ...cleanUp(exitCode));
     const [{ ending, output } = {}] = await inController(changes);

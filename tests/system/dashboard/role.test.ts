@@ -21,7 +21,7 @@ function permissionFor({ method, path, query }: TransportRequest): string {
   return `${verb} ${group}/${resource}${subresource}${resource === "secrets" ? ` ${name}` : ""}`;
 }
 
-test("the manual's read-only role has exactly the permissions that the pages use", async () => {
+test("the manual's read-only role has exactly the permissions that the pages use", { tags: "extra" }, async () => {
   const { client, send, call, expectFrame, requests } = await setUp();
   const fleet = await client.create(FLEETS, fleetOf("arena", 1));
   await reportRollout(client, { phase: "Complete", revision: 1, stableRevision: 1 });

@@ -62,7 +62,9 @@ const spec: fc.Arbitrary<GameServerAllocationSpec> = fc.record({
   lists: often<GameServerAllocationSpec["lists"]>({}, { players: { addValues: ["ana", "di"], holdSeconds: 30 } }),
 });
 
-test("the dashboard and the engine agree on whether a request gets a server, on which, and on why", async () => {
+test("the dashboard and the engine agree on whether a request gets a server, on which, and on why", {
+  tags: "extra",
+}, async () => {
   const world = await openAllocationWorld();
   const { client } = world.api;
   for (const node of new Set(NODE_NAMES)) await new Nodes(client).add(node);

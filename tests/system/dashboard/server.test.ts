@@ -91,7 +91,7 @@ test("a dry run writes nothing to the cluster, and read-only mode rejects every 
   expect(writes()).toEqual([]);
 });
 
-test("rollout actions apply only to the fleet, revision and step that the page showed", async () => {
+test("rollout actions apply only to the fleet, revision and step that the page showed", { tags: "extra" }, async () => {
   const { client, call, writes } = await setUp();
   const fleet = await client.create(FLEETS, fleetOf("arena", 1));
   const annotations = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`key-${n}`, "x".repeat(n)]));
@@ -169,7 +169,7 @@ test("an unconfirmed delete never ends a match, even one that starts during the 
   ]);
 });
 
-test("pages long lists, groups similar problems and keeps 64-bit counters exact", async () => {
+test("pages long lists, groups similar problems and keeps 64-bit counters exact", { tags: "extra" }, async () => {
   const { client, expectFrame } = await setUp();
   const counters = { score: { count: 1n, capacity: 9007199254740993n } };
   await client.create(FLEETS, fleetOf("arena", 60));
@@ -209,7 +209,7 @@ test("falls back to single namespaces without cluster-wide access", async () => 
   await expectFrame("view=overview&namespace=other", { view: { type: "forbidden", message: "denied" } });
 });
 
-test("reports a cluster that stops responding while the watches stay open", async () => {
+test("reports a cluster that stops responding while the watches stay open", { tags: "extra" }, async () => {
   const clock = new FakeClock();
   let silent = true;
   const { expectFrame } = await setUp({
@@ -236,7 +236,7 @@ test("reports a fleet's abandoned servers as one problem", async () => {
   });
 });
 
-test("shows recorded failures, with a failed match ahead of a later crash loop", async () => {
+test("shows recorded failures, with a failed match ahead of a later crash loop", { tags: "extra" }, async () => {
   const { client, expectFrame } = await setUp();
   await client.create(FLEETS, fleetOf("arena", 0));
   const record = (name: string, minutesAgo: number, facts: object) => {
@@ -293,7 +293,7 @@ test.each([
   },
 );
 
-test("marks leaving nodes, and the servers that are draining or being replaced", async () => {
+test("marks leaving nodes, and the servers that are draining or being replaced", { tags: "extra" }, async () => {
   const { client, call, expectFrame } = await setUp();
   await client.create(FLEETS, fleetOf("arena", 0));
   const spec = { unschedulable: true };
@@ -355,7 +355,9 @@ test("a dry run with a match ID says what it cannot know, and sends no allocatio
   expect(writes().map(([{ path }]) => path)).toEqual([matchCallPath("default", "getMatch")]);
 });
 
-test("a search for key=value needs the label's whole value, and a server's row counts its rooms", async () => {
+test("a search for key=value needs the label's whole value, and a server's row counts its rooms", {
+  tags: "extra",
+}, async () => {
   const { client, expectFrame } = await setUp();
   const lists = { rooms: { capacity: 50n, values: ["r1", "r2"] } };
   for (const mode of ["ranked", "ranked-duo"])

@@ -155,7 +155,7 @@ describe.skipIf(!NGINX).for([singleHost, kubernetes].map((start) => ({ start, na
       }
     });
 
-    test("reaches nothing but the game's port and the matchmaker", async () => {
+    test("reaches nothing but the game's port and the matchmaker", { tags: "extra" }, async () => {
       const { path, others, forbidden } = proxy;
       const endings = ["/", "/shutdown", "%0a", "%00", "%0d%0aHost:%20x", "%20", ";x", "#x"];
       const targets = [
@@ -170,7 +170,7 @@ describe.skipIf(!NGINX).for([singleHost, kubernetes].map((start) => ({ start, na
         expect(await reached(target), target).toMatch(/^(nothing|game \/.*|matchmaker .*)$/);
     });
 
-    test("keeps a connection through a renewal, a reload and a graceful stop", async () => {
+    test("keeps a connection through a renewal, a reload and a graceful stop", { tags: "extra" }, async () => {
       const { nginx, path } = proxy;
       const socket = new WebSocket(`wss://127.0.0.1:${nginx.port}${path}`, { rejectUnauthorized: false });
       resources.defer(() => socket.terminate());

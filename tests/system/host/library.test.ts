@@ -85,7 +85,7 @@ describe("a running cluster", () => {
     await Promise.all([allocate("2"), allocate("2")]);
   });
 
-  test("waitForFleet() waits for a new or edited autoscaler", async () => {
+  test("waitForFleet() waits for a new or edited autoscaler", { tags: "extra" }, async () => {
     await cluster.apply(fleet("scaled", { replicas: 0 }));
     for (const minReplicas of [1, 2]) {
       const policy = { type: "Buffer", buffer: { bufferSize: 1, minReplicas, maxReplicas: 2 } };

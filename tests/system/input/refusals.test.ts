@@ -1,3 +1,4 @@
+/** @module-tag extra */
 import { afterAll, expect, test } from "vitest";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
@@ -36,6 +37,7 @@ test.each([
   ["PATCH", "merge-patch+json", '{"a":'.repeat(500_000), "the body nests deeper than 256 levels"],
 ] as const)(
   "%s of a %s body beyond a limit returns 400 and names the limit (case %#)",
+  { tags: "main" },
   async (method, type, body, message) => {
     expect(await send(method, method === "POST" ? PODS : `${PODS}/a`, type, body)).toMatchObject({
       code: 400,

@@ -20,7 +20,9 @@ test("returns no data for a process that does not exist", async () => {
 });
 
 describe.skipIf(process.platform !== "linux")("while too many files are open", () => {
-  test("/proc reads fail with EMFILE, and a running game is neither reported as ended nor killed", async () => {
+  test("/proc reads fail with EMFILE, and a running game is neither reported as ended nor killed", {
+    tags: "extra",
+  }, async () => {
     const folder = mkdtempSync(join(tmpdir(), "stadion-proc-"));
     const runFile = join(folder, "run");
     const host = createLinuxProcessHost({ clock: systemClock });
