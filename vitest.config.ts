@@ -2,13 +2,11 @@ import { defaultExclude, defineConfig } from "vitest/config";
 import { FAST_TIER, slowFiles } from "./tools/tests/tiers.ts";
 
 const IS_LINUX = process.platform === "linux";
+const IS_FAST_TIER = process.argv.includes(FAST_TIER);
 
 /** Their harness finds processes in /proc, so other systems leave them out. */
 const PROCESS_TESTS = ["tests/{system,game-table,clients,wire}/**"];
-const leftOut = [
-  ...(IS_LINUX ? [] : PROCESS_TESTS),
-  ...(process.argv.includes(FAST_TIER) ? slowFiles(import.meta.dirname) : []),
-];
+const leftOut = [...(IS_LINUX ? [] : PROCESS_TESTS), ...(IS_FAST_TIER ? slowFiles(import.meta.dirname) : [])];
 
 const setupFiles = ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts", "tools/tests/compile-cache.ts"];
 
@@ -25,7 +23,8 @@ export const fullTag = { name: "full", description: "Left out of a smoke run. Se
 export default defineConfig({
   test: {
     // Half of what a system test does is to wait; four files at once keep two cores busy.
-    maxWorkers: 4,
+    // The fast tier waits less, and each worker has to load and compile the sources again.
+    maxWorkers: IS_FAST_TIER ? 3 : 4,
     tags: [
       { name: "slow", description: "Left out of a plain `npm test`. See tests/README.md.", timeout: 120_000 },
       { name: "extra", description: "Like `slow`, but with the ordinary time limit." },
