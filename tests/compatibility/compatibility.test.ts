@@ -24,12 +24,17 @@ function write(folder: string, paths: string[], text: string) {
   }
 }
 
+const gitIn =
+  (cwd: string) =>
+  (...args: string[]) =>
+    execFileSync("git", args, { cwd, encoding: "utf8" }).trim();
+
 test.runIf(onPath("git")).for(["old", "new"] as const)(
   "a tree has the old tests, the new programs and the %s clients",
   { tags: "main" },
   (clients) => {
     const checkout = newFolder();
-    const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();
+    const git = gitIn(checkout);
     write(checkout, [".gitignore"], "build\ndist");
     write(checkout, [...PRODUCT, ...CLIENTS, ...TESTS, "src/removed.ts", "dist/a.mjs"], "old");
     git("init", "--quiet");
@@ -65,7 +70,7 @@ test.runIf(onPath("git"))(
   "the old property tests and their models meet the new source, unless they no longer load",
   () => {
     const checkout = newFolder();
-    const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();
+    const git = gitIn(checkout);
     const uses = (name: string, file: string) =>
       `import fc from "fast-check"; import { ${name} } from "${file}"; fc(${name});`;
     write(checkout, ["src/a/kept.test.ts"], uses("kept", "./a.ts"));
@@ -93,7 +98,7 @@ test.runIf(onPath("git"))(
 
 test.runIf(onPath("git"))("an old test finds a moved module, which bundles the new client", () => {
   const checkout = newFolder();
-  const git = (...args: string[]) => execFileSync("git", args, { cwd: checkout, encoding: "utf8" }).trim();
+  const git = gitIn(checkout);
   const useFolder = (name: string, version: string) => {
     write(
       checkout,
