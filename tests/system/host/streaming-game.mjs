@@ -9,11 +9,15 @@ import AgonesSDK from "@google-cloud/agones-sdk";
 
 // Agones' SDK knows only localhost. With this second argument, it reaches a node SDK server without the forwarder.
 const { AGONES_SDK_GRPC_HOST: sdkHost, AGONES_SDK_GRPC_PORT: sdkPort } = process.env;
-if (process.argv[3] === "remote")
-  createServer((own) => pipeline(own, connect(Number(sdkPort), sdkHost), own, () => {})).listen(
-    Number(sdkPort),
-    "127.0.0.1",
-  );
+if (process.argv[3] === "remote") createServer(relay).listen(Number(sdkPort), "127.0.0.1");
+
+/** An attempt to connect gets no reply while the node SDK server's Pod is being removed, so it needs a time limit. */
+function relay(own) {
+  const remote = connect({ port: Number(sdkPort), host: sdkHost, timeout: 2000 });
+  remote.on("connect", () => remote.setTimeout(0));
+  remote.on("timeout", () => remote.destroy());
+  pipeline(own, remote, own, () => {});
+}
 
 const mode = process.argv[2];
 const sdk = new AgonesSDK();
