@@ -212,6 +212,11 @@ test("after a node has died, exactly the unfinished rooms are refunded, long bef
   await untilReadyOff(node);
   const elsewhere = await openRooms(2);
   await cluster.kubectl("taint", "node", node, "stadion.dev/maintenance-");
+  // Packed ranks nodes before priorities, so a spare server that comes or goes changes which server gets the next room.
+  await retry(async () => {
+    const names = (await serversOf(cluster, "rooms")).map(({ metadata }) => metadata.name);
+    expect(new Set(names)).toEqual(new Set([unfinished.server, elsewhere.server]));
+  });
   await retry(async () => {
     const room = await openRooms(1);
     expect([room.server, await room.end()]).toEqual([unfinished.server, ["won"]]);
