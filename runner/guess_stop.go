@@ -223,9 +223,11 @@ func (r *round) end(launcher, parent *process) {
 
 // signalGame returns when the game has exited, with its exit code or -1.
 func (r *round) signalGame(game, parent *process) int {
+	note := r.noteFailure
 	if !game.isGone() {
 		if parent != nil {
 			r.pause(parent, true)
+			note = r.noteExit
 		}
 		r.ask(game, r.signal)
 	}
@@ -235,7 +237,7 @@ func (r *round) signalGame(game, parent *process) int {
 	if r.until(game.isGone, forever); parent == nil {
 		return -1
 	}
-	return r.noteExit(game)
+	return note(game)
 }
 
 // entrust lets a launcher stop the game in its own way. It returns when the game has exited, or needs the signal after all.

@@ -94,10 +94,16 @@ func (s *stopper) keepAwake(games []*process) {
 
 // noteExit reports and returns the exit code, which is known only while the game's parent is paused.
 func (s *stopper) noteExit(game *process) int {
-	code := game.zombieCode()
+	code := s.noteFailure(game)
 	if code >= 0 {
 		s.run.gameCode.Store(&code)
 	}
+	return code
+}
+
+// noteFailure is like noteExit, for a parent that runs. The code is then seen only by chance, so only a failure is reported.
+func (s *stopper) noteFailure(game *process) int {
+	code := game.zombieCode()
 	clean := []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGTERM}
 	if isSignal := code > 128 && code < 160; isSignal && !slices.Contains(clean, syscall.Signal(code-128)) {
 		s.run.killedWith.Store(int32(code))

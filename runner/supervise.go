@@ -122,6 +122,9 @@ func (game *game) result() int {
 	if code == 0 && game.isInterrupted.Load() && !hasFinished {
 		code = codeOf(syscall.SIGTERM)
 	}
+	if code == 0 && own != nil {
+		code = *own
+	}
 	if code == 0 || code == codeOf(syscall.SIGTERM) {
 		code = cmp.Or(int(game.failedWith.Load()), code)
 	}

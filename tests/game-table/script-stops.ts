@@ -33,6 +33,17 @@ const CASES: readonly Case[] = [
     end: "Completed Failed 1",
   },
   { name: "a trap", script: TRAP, end: "Completed Unknown 198" },
+  {
+    // On a busy machine, any script can be this slow.
+    name: "a trap that is slow to collect its game",
+    script: `trap 'kill $!; exec "$NODE" -e "setTimeout(() => {}, 2000)"' TERM\n./game & wait`,
+    end: "Completed Unknown 198",
+  },
+  {
+    name: "a signal's code above a trap that exits with 0",
+    script: "trap 'exit 0' TERM\n./game --code=143",
+    end: "Completed Unknown 143",
+  },
   { name: "a trap with the target Command", script: TRAP, stopTarget: "Command", end: "Completed Clean" },
   { name: "a recovery", script: "./game --code=143 || ./note restored", end: "Completed Failed 199", skipsSteps: true },
   {

@@ -181,11 +181,12 @@ class RoundRun {
   /** The launchers of the steps that are `left` may go on after the game's exit. The `deferred` ones get their signal then. */
   async #signalGame(game: Member, parent: Member | undefined, left: Step[], deferred: Member[]): Promise<void> {
     const [{ signal }, stop] = [this.#round, this.#stop];
-    if (parent && !isGone(game)) await stop.pause(parent);
+    const isPaused = parent !== undefined && !isGone(game);
+    if (isPaused) await stop.pause(parent);
     this.#ask(game, signal);
     if (!(await stop.exitSoon([game]))) this.#endSleepers(game, game);
     await stop.until(() => isGone(game));
-    const exitCode = parent && stop.noteExit(game);
+    const exitCode = isPaused ? stop.noteExit(game) : parent && stop.noteFailure(game);
     for (const { action, launcher } of left)
       if (action === "FinishIfSaved" && exitCode !== 0) deferred.push(launcher);
       else this.#launchers[action === "Spare" ? "spared" : "finishing"].push(launcher);

@@ -68,7 +68,7 @@ export function exitCodeAfter(exitCode: number, verdict: StopVerdict): number {
   if (isRecoverySkipped) return RECOVERY_SKIPPED;
   const isInDoubt = exitCode === 0 && isInterrupted && !(hadMatchEnded && gameCode === 0);
   const hidesFailure = exitCode === 0 || exitCode === TERMINATED;
-  return killedWith ?? (hidesFailure ? failedWith : undefined) ?? (isInDoubt ? TERMINATED : exitCode);
+  return killedWith ?? (hidesFailure ? failedWith : undefined) ?? (isInDoubt ? TERMINATED : exitCode || (gameCode ?? 0));
 }
 
 /** Whether a script's exit code stands in for its game's. `sightings` are of the game, while it ran without a stop target. */

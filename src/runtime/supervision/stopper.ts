@@ -123,9 +123,15 @@ export class Stopper {
 
   /** Reports and returns the exit code, which is known only while the game's parent is paused. */
   noteExit(game: Pick<Member, "pid" | "startTime">): number | undefined {
+    const gameCode = this.noteFailure(game);
+    if (gameCode !== undefined) this.options.onVerdict?.({ gameCode });
+    return gameCode;
+  }
+
+  /** Like `noteExit`, for a parent that runs. The code is then seen only by chance, so only a failure is reported. */
+  noteFailure(game: Pick<Member, "pid" | "startTime">): number | undefined {
     const stat = readStat(game.pid);
     const exitCode = stat?.startTime === game.startTime ? stat.exitCode : undefined;
-    if (exitCode !== undefined) this.options.onVerdict?.({ gameCode: exitCode });
     if (exitCode && failedStop({ exitCode }))
       this.options.onVerdict?.(isSignalCode(exitCode) ? { killedWith: exitCode } : { failedWith: exitCode });
     return exitCode;
