@@ -38,7 +38,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await button(page, confirmation).click();
     await dialog().waitFor({ state: "detached" });
   };
-  /** The dialog is still open, says why, and cannot be confirmed. */
+  /** The dialog is still open, says why, and cannot be confirmed. The page has its own stream, and may show the change later. */
   const expectVoid = async (confirmation: string, why: string) => {
     await shows(dialog(), why);
     expect(await button(page, confirmation).isDisabled()).toBe(true);
@@ -77,7 +77,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
   afterAll(() => Promise.all([browser.close(), dashboard[Symbol.asyncDispose]()]));
 
   test("Scale asks again before a large jump, and neither it nor Delete acts on a new fleet of the same name", async () => {
-    const create = () => release("sized", "1", { spec: { replicas: 0 } });
+    const create = (scheduling = "Packed") => release("sized", "1", { spec: { replicas: 0, scheduling } });
     await create();
     await goToFleet("sized");
     await button(page, "Scale").click();
@@ -96,13 +96,14 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     const place = await button(page, "Scale fleet").boundingBox();
     await cluster.stadion("delete fleet sized");
     await shows(dialog(), "no longer exists");
-    await create();
+    await create("Distributed");
     await shows(dialog(), "deleted and created again");
     expect(await page.getByLabel("Replicas").inputValue()).toBe("530");
     expect(await button(page, "Scale fleet").boundingBox()).toEqual(place);
     await expectVoid("Scale fleet", "deleted and created again");
     expect((await askDashboard(dashboard, "/api/scale", { ...metadata, replicas: 1 })).status).toBe(409);
 
+    await shows(page.getByRole("main"), "Distributed");
     await button(page, "Delete").click();
     await page.getByLabel("End every match").check();
     await cluster.stadion("scale fleet sized --replicas 1");
@@ -169,6 +170,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await expectVoid("Resume rollout", "template has changed");
     const late = { ...(await cluster.fleet("held")).metadata, paused: false, template: "other" };
     expect((await askDashboard(dashboard, "/api/pause", late)).status).toBe(409);
+    await shows(page.getByText("A change of the template waits"), "0.41");
     await confirm("Resume", "Resume rollout");
     await cluster.stadion("rollout status held");
 
@@ -193,6 +195,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await cluster.stadion("rollout promote tried");
     await shows(dialog(), "gets 30% of new matches");
     await expectVoid("Promote revision", "step or abort has changed");
+    await shows(region(page, "Canary"), "30% of matchesCurrent");
     await button(page, "Abort").click();
     await cluster.stadion("rollout abort tried");
     await expectVoid("Abort rollout", "step or abort has changed");
@@ -204,6 +207,7 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await button(page, "Roll back").click();
     await release("tried", "3", { spec: CANARY, game: CRASHING });
     await expectVoid("Roll back fleet", "template has changed");
+    await shows(page.getByRole("main"), "Revision 3 is blocked");
     await button(page, "Promote anyway").click();
     await shows(dialog(), "cannot start");
     await page.getByLabel("Skip all remaining steps").check();
