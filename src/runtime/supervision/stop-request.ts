@@ -67,8 +67,9 @@ export function exitCodeAfter(exitCode: number, verdict: StopVerdict): number {
   const { killedWith, failedWith, isInterrupted, hadMatchEnded, gameCode, isRecoverySkipped } = verdict;
   if (isRecoverySkipped) return RECOVERY_SKIPPED;
   const isInDoubt = exitCode === 0 && isInterrupted && !(hadMatchEnded && gameCode === 0);
+  const code = isInDoubt ? TERMINATED : exitCode || (gameCode ?? 0);
   const hidesFailure = exitCode === 0 || exitCode === TERMINATED;
-  return killedWith ?? (hidesFailure ? failedWith : undefined) ?? (isInDoubt ? TERMINATED : exitCode || (gameCode ?? 0));
+  return killedWith ?? (hidesFailure ? failedWith : undefined) ?? code;
 }
 
 /** Whether a script's exit code stands in for its game's. `sightings` are of the game, while it ran without a stop target. */
