@@ -133,6 +133,17 @@ describe("the scheduler", () => {
     expect(await nodeOf("large")).toBe("a");
   });
 
+  test("a pod that is too large stops counting a node that is deleted", async () => {
+    const { client, advanceTime, addNode, conditionOf } = await startCluster();
+    for (const name of ["a", "b"]) await addNode(name);
+    const containers = [{ name: "game", image: "game", resources: { requests: { cpu: "8" } } }];
+    await client.create(PODS, pod("large", undefined, { containers }));
+    await advanceTime();
+    await client.delete(NODES, "", "b");
+    await advanceTime();
+    expect((await conditionOf("large"))?.message).toBe("0/1 nodes are available: 1 Insufficient cpu.");
+  });
+
   test.each([
     ["was bound", pod("p", 7001)],
     ["waited for a port", pod("p", 7000)],

@@ -82,7 +82,10 @@ class Scheduler implements Runnable {
     informers.nodes.addHandler({
       add: (node) => this.#nodeChanged(node),
       update: (node, old) => this.#nodeChanged(node, old),
-      delete: ({ metadata }) => this.#load.removeNode(metadata.name ?? ""),
+      delete: ({ metadata }) => {
+        this.#load.removeNode(metadata.name ?? "");
+        this.#retryAll();
+      },
     });
   }
 
@@ -111,7 +114,10 @@ class Scheduler implements Runnable {
   #nodeChanged(node: Node, old?: Node): void {
     this.#noNodesSince = undefined;
     this.#load.setNode(node);
-    if (old && deepEqual(decisive(node), decisive(old))) return;
+    if (!old || !deepEqual(decisive(node), decisive(old))) this.#retryAll();
+  }
+
+  #retryAll(): void {
     for (const key of this.#waitingForNode) this.#waiting.add(key);
     this.#waitingForNode.clear();
     this.#retrySoon();
