@@ -130,7 +130,7 @@ test("the kubeconfig holds the server, certificate and token, and is readable on
 });
 
 describe("the lock", () => {
-  test("keeps a second supervisor out, naming the first and the folder", async () => {
+  test("keeps a second supervisor out, naming the first and the folder", { tags: "main" }, async () => {
     const folder = await open();
     await expect(openDataFolder(folder.path)).rejects.toMatchObject({
       code: "Usage",

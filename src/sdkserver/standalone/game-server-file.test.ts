@@ -46,7 +46,9 @@ test("refuses a file in Windows-1252, and one that is too large", async () => {
   await expect(read(Buffer.alloc(MAX_CONFIG_BYTES + 1, " "))).rejects.toThrow(`${MAX_CONFIG_BYTES} bytes`);
 });
 
-test("a complete manifest causes no warnings, whatever its Pod template and counter names", async () => {
+test("a complete manifest causes no warnings, whatever its Pod template and counter names", {
+  tags: "main",
+}, async () => {
   const deployed = `
 apiVersion: agones.dev/v1
 kind: GameServer

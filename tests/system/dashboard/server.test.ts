@@ -91,7 +91,7 @@ test("a dry run writes nothing to the cluster, and read-only mode rejects every 
   expect(writes()).toEqual([]);
 });
 
-test("rollout actions apply only to the fleet, revision and step that the page showed", { tags: "extra" }, async () => {
+test("rollout actions apply only to the fleet, revision and step that the page showed", async () => {
   const { client, call, writes } = await setUp();
   const fleet = await client.create(FLEETS, fleetOf("arena", 1));
   const annotations = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`key-${n}`, "x".repeat(n)]));

@@ -51,7 +51,7 @@ describe.skipIf(!hasKubectl)("the quick-start manifests with the well-known imag
 });
 
 describe("a game server", () => {
-  it("responds to commands on one port over UDP and TCP", { tags: "extra" }, async () => {
+  it("responds to commands on one port over UDP and TCP", async () => {
     await apply(fleet("both", { protocol: "TCPUDP", env: [{ name: "TCP", value: "true" }] }));
     const [server] = await cluster.servers("both", 1);
     if (!server) throw new Error("no server");
@@ -115,7 +115,7 @@ describe("a game server", () => {
     await cluster.stadion("delete gameserver counting");
   });
 
-  it("is replaced when it gets EXIT and calls Shutdown", { tags: "extra" }, () => expectReplacement("EXIT"));
+  it("is replaced when it gets EXIT and calls Shutdown", () => expectReplacement("EXIT"));
   it("is replaced when it crashes", () => expectReplacement("CRASH 3"));
   it("is replaced when it stops sending health pings", { tags: "slow" }, () => expectReplacement("UNHEALTHY"));
 
