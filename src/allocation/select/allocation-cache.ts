@@ -2,11 +2,11 @@ import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { Peers } from "#rules/allocation/named-match.ts";
 import { type Eligibility, isTerminatingMatch, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { ListedValues } from "./listed-values.ts";
-import { deleteFrom } from "./selector-watches.ts";
 import { WorldHosts } from "./world-hosts.ts";
 
 /** With the value `true`, several allocations of a server may be committed in one write. */

@@ -1,12 +1,13 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { NameTests } from "#rules/allocation/named-match.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
-import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";
+import { MAX_FEW, SelectorWatches } from "./selector-watches.ts";
 
 const STATES = ["Ready", "Allocated"] as const;
 

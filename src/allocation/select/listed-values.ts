@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { deleteFrom } from "./selector-watches.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 
 /** Finds the servers that have a value in any of their lists. */
 export class ListedValues {

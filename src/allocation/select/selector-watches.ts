@@ -1,4 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { Matcher } from "./ranking.ts";
 
 /** Sets of up to this many servers are searched directly, without a ranking. */
@@ -60,10 +61,4 @@ export class SelectorWatches {
   remove(server: GameServer, terms: readonly string[]): void {
     for (const term of terms) for (const watch of this.#byTerm.get(term) ?? []) watch.servers?.delete(server);
   }
-}
-
-/** Removes a value from a map of sets, and the set once it is empty. */
-export function deleteFrom<T>(map: Map<string, Set<T>>, key: string, value: T): void {
-  const values = map.get(key);
-  if (values?.delete(value) && values.size === 0) map.delete(key);
 }

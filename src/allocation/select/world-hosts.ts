@@ -1,7 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import { byWorldClaim } from "#rules/allocation/join-world.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;
 

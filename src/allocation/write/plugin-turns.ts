@@ -1,7 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import { Tally } from "../admit/counts.ts";
 import type { Entry } from "../select/allocation-cache.ts";
-import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "../select/ticket.ts";
 
 /** A request's turn on a server, from the start of its plugin until its write starts. */

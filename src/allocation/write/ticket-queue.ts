@@ -1,7 +1,7 @@
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { JobQueue } from "../admit/job.ts";
 import { keyOf } from "../admit/job.ts";
 import type { CandidateIndex } from "../select/candidate-index.ts";
-import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "../select/ticket.ts";
 import { SortedList } from "../sorted-list.ts";
 

@@ -1,9 +1,9 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import { keyTag } from "#rules/match/names.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import type { DemandPublisher } from "../report/demand-publisher.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
-import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "../select/ticket.ts";
 import { newKeyTags } from "./write-marks.ts";
 

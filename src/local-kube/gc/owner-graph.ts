@@ -1,4 +1,5 @@
 import type { OwnerReference } from "#api/meta/object.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import { type ApiType, groupOf } from "./api-types.ts";
 
 /** An object in the owner graph. */
@@ -64,10 +65,6 @@ export class OwnerGraph {
     const node = this.#nodes.get(uid);
     if (!node) return;
     this.#nodes.delete(uid);
-    for (const owner of node.owners) {
-      const siblings = this.#dependents.get(owner.uid);
-      siblings?.delete(uid);
-      if (siblings?.size === 0) this.#dependents.delete(owner.uid);
-    }
+    for (const owner of node.owners) deleteFrom(this.#dependents, owner.uid, uid);
   }
 }

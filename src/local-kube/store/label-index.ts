@@ -1,5 +1,6 @@
 import { memberOf } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { StoredObject } from "./objects.ts";
 
 /** The keys of a collection's objects, by their value of one label. */
@@ -20,10 +21,7 @@ export class LabelIndex {
     const [from, to] = [this.#valueOf(before), this.#valueOf(after)];
     if (from === to) return;
     if (to !== undefined) this.#keys.getOrInsertComputed(to, () => new Set()).add(key);
-    if (from === undefined) return;
-    const left = this.#keys.get(from);
-    left?.delete(key);
-    if (left?.size === 0) this.#keys.delete(from);
+    if (from !== undefined) deleteFrom(this.#keys, from, key);
   }
 
   #valueOf(stored: StoredObject | undefined): string | undefined {

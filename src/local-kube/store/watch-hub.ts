@@ -1,3 +1,4 @@
+import { deleteFrom } from "#api/meta/set-map.ts";
 import { type Change, RevisionExpired } from "./objects.ts";
 
 /** The part of a collection that a watcher subscribes to. */
@@ -66,7 +67,7 @@ export class WatchHub {
   #remove(watcher: Watcher): void {
     const [groups, value] = this.#place(watcher.scope);
     if (!groups) this.#all.delete(watcher);
-    else if (groups.get(value)?.delete(watcher) && groups.get(value)?.size === 0) groups.delete(value);
+    else deleteFrom(groups, value, watcher);
   }
 
   #place({ namespace, key }: WatchScope): [Map<string, Set<Watcher>> | undefined, string] {

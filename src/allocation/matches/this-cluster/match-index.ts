@@ -2,6 +2,7 @@ import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { isNewerVersion, order } from "#api/meta/object-order.ts";
+import { deleteFrom } from "#api/meta/set-map.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import {
@@ -22,7 +23,6 @@ import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
-import { deleteFrom } from "../../select/selector-watches.ts";
 import { SortedList } from "../../sorted-list.ts";
 
 /** How long an ended match is remembered. */

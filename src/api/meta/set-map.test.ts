@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { deleteFrom } from "./selector-watches.ts";
+import { deleteFrom } from "./set-map.ts";
 
 test("a map of sets keeps a key only while it has values", () => {
   const map = new Map([["key", new Set([1, 2])]]);
