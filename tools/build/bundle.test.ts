@@ -76,6 +76,13 @@ function copyOfSources(name: string): string {
   return root;
 }
 
+test("no program has an ES import of a built-in module, which would slow down its start", () => {
+  const imports = Object.keys(programs(ROOT)).flatMap((name) =>
+    Array.from(readFileSync(entryOf(name), "utf8").matchAll(/^import\b[^;(]*?"([^."][^"]*)";/gm), ([line]) => line),
+  );
+  expect(imports).toEqual([]);
+});
+
 test("a build with a truncated or missing file is stale", { tags: "full" }, async () => {
   const root = copyOfSources("spoilt");
   const isBundled = () =>

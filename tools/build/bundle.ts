@@ -1,5 +1,6 @@
 /** Bundles each program into JavaScript that needs no installed packages. */
 import { globSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { builtinModules } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin, stop } from "esbuild";
 import { LICENSES_FILE, thirdPartyLicenses } from "./licenses.ts";
@@ -41,7 +42,8 @@ export class BuildError extends Error {
 const requireBuiltins: Plugin = {
   name: "require-builtins",
   setup(build) {
-    build.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
+    // Libraries often leave out the prefix.
+    build.onResolve({ filter: new RegExp(`^(?:node:|(?:${builtinModules.join("|")})$)`) }, ({ path, kind }) =>
       kind === "require-call" ? undefined : { path, namespace: "builtin" },
     );
     build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
