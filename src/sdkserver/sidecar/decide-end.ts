@@ -17,5 +17,11 @@ export interface EndSnapshot {
 export function mayEnd({ gameServer, gone, asked }: EndSnapshot): boolean {
   if (gone || gameServer?.status?.state === "Shutdown") return true;
   if (asked !== undefined) return asked === "Shutdown" && gameServer !== undefined && isBeingDeleted(gameServer);
-  return !gameServer || isBeforePod(gameServer) || gameServer.status?.state === "Scheduled";
+  return !gameServer || isStarting(gameServer);
 }
+
+/** Whether a server was deleted before its game requested a state. */
+export const isAbandoned = (gameServer: GameServer): boolean => isBeingDeleted(gameServer) && isStarting(gameServer);
+
+const isStarting = (gameServer: GameServer): boolean =>
+  isBeforePod(gameServer) || gameServer.status?.state === "Scheduled";

@@ -59,12 +59,30 @@ async function openPod() {
     const url = `http://127.0.0.1:${await port.promise}/v1beta1/counters/kills`;
     const add = async (countDiff: number) =>
       (await during(fetch(url, { method: "PATCH", body: JSON.stringify({ countDiff }) }), 0)).status;
-    return { add, stop, terminate: () => signal.abort() };
+    return { add, stop, terminate: () => signal.abort(), ended: () => during(running, 50) };
   }
 
   const kills = async () => (await api.client.get(GAMESERVERS, "default", "game")).status?.counters?.kills?.count;
-  return { stateFile, faults, start, kills };
+  async function deleteIn(state: string) {
+    const patch = { metadata: { finalizers: ["example.com/held"] }, status: { state } };
+    await api.client.patch(GAMESERVERS, "default", "game", { type: "merge", patch });
+    await api.client.delete(GAMESERVERS, "default", "game");
+  }
+  return { stateFile, faults, start, kills, deleteIn };
 }
+
+test.each(["Creating", "Scheduled"])("a sidecar that finds its server deleted in %s needs no signal", async (state) => {
+  const { start, deleteIn } = await openPod();
+  await deleteIn(state);
+  await expect((await start()).ended()).resolves.toBeUndefined();
+});
+
+test("a sidecar that finds its server deleted during a match keeps serving the game", async () => {
+  const { start, deleteIn } = await openPod();
+  await deleteIn("Allocated");
+  const { add } = await start();
+  expect([await add(1), await add(1)]).toEqual([200, 200]);
+});
 
 test("calls are on disk when they return, and are written once after two crashes in one API outage", async () => {
   const { stateFile, faults, start, kills } = await openPod();

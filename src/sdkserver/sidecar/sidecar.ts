@@ -21,6 +21,7 @@ import { type ListenerPair, SdkListeners } from "../listeners.ts";
 import { GameRuns, type RunsOptions } from "../runs/game-runs.ts";
 import { runnerRoute } from "../runs/runner-route.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
+import { isAbandoned } from "./decide-end.ts";
 import { SidecarEnd } from "./sidecar-end.ts";
 import { openSidecarState } from "./sidecar-state-file.ts";
 
@@ -67,7 +68,7 @@ export const SIDECAR_CONNECTIONS = 2;
 
 /**
  * Serves until `terminating` aborts and the game is finished, or until `forced` aborts. Rejects with `SidecarError`, with
- * `PortInUseError` for an SDK port, or with the first component failure.
+ * `PortInUseError` for an SDK port, or with the first component failure. Ends at once if the server was deleted during its start.
  */
 export async function runSidecar(
   options: SidecarOptions,
@@ -83,6 +84,8 @@ export async function runSidecar(
     reconnect: async () => ports?.reopen(),
   });
   const serving = Promise.withResolvers<void>();
+  // The kernel drops a signal for process 1 that comes before its handler, and the kubelet does not repeat it.
+  const abandoned = new AbortController();
   const server: Runnable = {
     name: "SDK server",
     run: async (signal) => {
@@ -90,7 +93,8 @@ export async function runSidecar(
       ports = await open(runs, options);
       serving.resolve();
       try {
-        await Promise.race([found(informer, options), aborted(signal)]);
+        const loaded = await Promise.race([found(informer, options), aborted(signal)]);
+        if (loaded && isAbandoned(loaded)) abandoned.abort();
         await aborted(signal);
         if (!informer.synced) throw new SidecarError("NeverConnected", "terminated before the API server responded");
         if (options.outlivesSignal) await end.reached(forced);
@@ -108,7 +112,7 @@ export async function runSidecar(
       await informer.run(signal);
     },
   };
-  await runGroups([[watching, recorder], [server]], terminating, log);
+  await runGroups([[watching, recorder], [server]], AbortSignal.any([terminating, abandoned.signal]), log);
 }
 
 type WiringOptions = Pick<SidecarOptions, "namespace" | "name" | "intervalMs" | "client" | "clock" | "log" | "random"> &
@@ -141,11 +145,12 @@ export function wireSidecar(options: WiringOptions): WiredSidecar {
 }
 
 /** Resolves once the GameServer is loaded. Rejects if it does not exist. */
-async function found(informer: Informer<GameServer>, { namespace, name, log }: SidecarOptions): Promise<void> {
+async function found(informer: Informer<GameServer>, { namespace, name, log }: SidecarOptions): Promise<GameServer> {
   await informer.ready();
-  if (!informer.lister.get(`${namespace}/${name}`))
-    throw new SidecarError("NoGameServer", `GameServer ${namespace}/${name} not found`);
+  const gameServer = informer.lister.get(`${namespace}/${name}`);
+  if (!gameServer) throw new SidecarError("NoGameServer", `GameServer ${namespace}/${name} not found`);
   log.info({}, "GameServer loaded");
+  return gameServer;
 }
 
 interface OpenPorts {
