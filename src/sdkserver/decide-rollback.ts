@@ -1,7 +1,7 @@
 /** Tells from its content whether a GameServer has been rolled back. Any write after a restore hides that from the resource version. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { isBeforeRequestReady, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { ALLOCATION_WRITES_ANNOTATION, CLAIMED_ANNOTATION, SDK_ALLOCATION_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -55,7 +55,7 @@ function sdkWriteOrder(stored: GameServer, { seen, writerId, lastSerial }: Memor
   const [found, known] = [lastSdkWrite(stored), lastSdkWrite(seen)];
   if (!known || (known.writer === writerId && known.serial > lastSerial)) return found ? 1 : 0;
   // Another client may have removed the mark. But only an SDK write takes a server past Scheduled.
-  if (!found) return isBeforePod(stored) || stored.status?.state === "Scheduled" ? -1 : 0;
+  if (!found) return isBeforeRequestReady(stored) ? -1 : 0;
   if (found.writer === known.writer) return found.serial - known.serial;
   if (found.writer === writerId) return 1;
   return known.writer === writerId ? -1 : 0;

@@ -1,6 +1,6 @@
 /** Decides when a terminating sidecar can exit while its game may still be running. */
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { isBeforePod, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { isBeforeRequestReady, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 
 export interface EndSnapshot {
   /** The last seen version. `undefined` before it is loaded and after it is deleted. */
@@ -17,11 +17,9 @@ export interface EndSnapshot {
 export function mayEnd({ gameServer, gone, asked }: EndSnapshot): boolean {
   if (gone || gameServer?.status?.state === "Shutdown") return true;
   if (asked !== undefined) return asked === "Shutdown" && gameServer !== undefined && isBeingDeleted(gameServer);
-  return !gameServer || isStarting(gameServer);
+  return !gameServer || isBeforeRequestReady(gameServer);
 }
 
-/** Whether a server was deleted before its game requested a state. */
-export const isAbandoned = (gameServer: GameServer): boolean => isBeingDeleted(gameServer) && isStarting(gameServer);
-
-const isStarting = (gameServer: GameServer): boolean =>
-  isBeforePod(gameServer) || gameServer.status?.state === "Scheduled";
+/** Whether a server was deleted before its current run requested a state. */
+export const isAbandoned = (gameServer: GameServer): boolean =>
+  isBeingDeleted(gameServer) && isBeforeRequestReady(gameServer);

@@ -55,3 +55,7 @@ export function isGameServerPod(pod: Pod): boolean {
 }
 
 const isMarkedForDeletion = ({ deletionTimestamp }: GameServer["metadata"]): boolean => !!deletionTimestamp;
+
+/** A reused server is in such a state again between two runs. */
+export const isBeforeRequestReady = (server: GameServer): boolean =>
+  isBeforePod(server) || server.status?.state === "Scheduled";
