@@ -1,6 +1,6 @@
 /** The chart as `helm template` renders it without a cluster. The extensions must then find their limit on waiting allocations. */
 import { expect, test } from "vitest";
-import { KUBERNETES_VERSION } from "../../tools/kubernetes-tools.ts";
+import { kubernetesVersion } from "../../tools/kubernetes-tools.ts";
 import { Account } from "./rig/account.ts";
 import { gkeVersionFlag } from "./rig/clouds.ts";
 import { FEWER_PLUGINS } from "./rig/control-plane.ts";
@@ -13,7 +13,7 @@ const unknown = await openShortage({ helmFlags: [] });
 const enabled = await openShortage({ helmFlags: [], settings: ["stadion.flowControl.enabled=true"] });
 const gke = await openShortage({
   helmFlags: [],
-  apiServerFlags: [...FEWER_PLUGINS, gkeVersionFlag(KUBERNETES_VERSION)],
+  apiServerFlags: [...FEWER_PLUGINS, gkeVersionFlag(kubernetesVersion())],
 });
 
 /** Sends 40 waiting requests for one empty fleet, and counts those that are held until their wait ends. */

@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { CHART, MANIFESTS } from "../../tools/chart/files.ts";
-import { KUBERNETES_VERSION } from "../../tools/kubernetes-tools.ts";
+import { kubernetesVersion } from "../../tools/kubernetes-tools.ts";
 import { Release } from "./matchmakers/release.ts";
 import { releasedChart } from "./pod-cluster/last-release.ts";
 import { addGkeGuardrails, gkeVersionFlag, type Kubectl, runAksEnforcer } from "./rig/clouds.ts";
 
-const openOnGke = await Release.startCluster([gkeVersionFlag(KUBERNETES_VERSION)]);
+const openOnGke = await Release.startCluster([gkeVersionFlag(kubernetesVersion())]);
 const openOnAks = await Release.startCluster();
 vi.setConfig({ testTimeout: 600_000 });
 

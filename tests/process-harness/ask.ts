@@ -1,7 +1,7 @@
 /** Sends requests to a game server as a player's client does. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, isIPv6 } from "node:net";
 
 export interface GameAddress {
   readonly address: string;
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 5_000;
 
 /** Sends a datagram and returns the reply. Rejects on a timeout. */
 export async function askUdp({ address, port }: GameAddress, text: string): Promise<string> {
-  const socket = createSocket("udp4");
+  const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
   try {
     socket.connect(port, address);
     await once(socket, "connect");

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, inject, test } from "vitest";
 import type { JsonValue } from "#api/meta/json.ts";
-import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSION } from "../../../tools/kubernetes-tools.ts";
+import { DEFAULT_KUBERNETES_VERSION, kubernetesVersion } from "../../../tools/kubernetes-tools.ts";
 import { ApiServer } from "./api-server.ts";
 import { differences } from "./differences.ts";
 import { type Note, Session } from "./session.ts";
@@ -85,7 +85,7 @@ export function agree(name: string, scenario: Scenario, both: () => Both = share
       return differing.length > 0 ? [] : [`${what}: "${differenceId}" is no longer a difference`];
     });
     // The embedded server follows one version, down to the wording of its errors.
-    skip(KUBERNETES_VERSION !== DEFAULT_KUBERNETES_VERSION && found.length > 0, found.join("\n"));
+    skip(found.length > 0 && kubernetesVersion() !== DEFAULT_KUBERNETES_VERSION, found.join("\n"));
     expect(found).toEqual([]);
   });
 }

@@ -4,7 +4,7 @@ import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmS
 import { basename, dirname, join } from "node:path";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { executableFiles } from "../../../tools/images/images.ts";
-import { tool } from "../../../tools/kubernetes-tools.ts";
+import { otherTool, tool } from "../../../tools/kubernetes-tools.ts";
 import { fill, folderFor } from "../registry/tools.ts";
 import { cpuProcessList, createCgroup } from "./cgroups.ts";
 import { retry } from "./commands.ts";
@@ -138,7 +138,7 @@ const consoleEnd = (worker: Worker): string => readFileSync(worker.path("logs", 
 function addPrograms(root: string): void {
   const onHost = ["containerd", "containerd-shim-runc-v2", "runc", "catatonit", "mount", "umount"]
     .concat(["iptables", "iptables-save", "iptables-restore"])
-    .map((name) => onPath(name) ?? name);
+    .map((name) => otherTool(name) ?? onPath(name) ?? name);
   const plugins = ["bridge", "host-local", "loopback", "portmap"].map((name) => `${CNI_FOLDER}/${name}`);
   const files = [
     executableFiles(onPath("busybox") ?? "", "/bin/busybox"),
