@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { Worker } from "node:worker_threads";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { WebSocketServer } from "ws";
 import { openRemoteCommand } from "#kube/remote-command.ts";
@@ -116,6 +117,39 @@ describe("a request through a proxy", async () => {
     const { get, exec } = await setUp(scheme, "other.test");
     await expect(exec()).rejects.toThrow(/certificate/);
     await expect(get()).rejects.toThrow(/certificate/);
+  });
+
+  test.each(["http", "socks5"])("with %s works if the server replies before the command goes on", async (scheme) => {
+    const serve = `
+      const { parentPort, workerData: { scheme, key, cert } } = require("node:worker_threads");
+      const api = require("node:https").createServer({ key, cert }, (_, response) => response.end("1"));
+      const proxy = require("node:net").createServer(async (socket) => {
+        const socks = ["0500", "05000001000000000000"].map((hex) => Buffer.from(hex, "hex"));
+        for (const reply of scheme === "http" ? ["HTTP/1.1 200 OK\\r\\n\\r\\n"] : socks) {
+          await require("node:events").once(socket, "data");
+          socket.write(reply);
+        }
+        api.emit("connection", socket);
+      });
+      proxy.listen(0, "127.0.0.1", () => parentPort.postMessage(proxy.address().port));`;
+    const worker = new Worker(serve, { eval: true, workerData: { scheme, key: issued.key, cert: issued.certificate } });
+    onTestFinished(async () => void (await worker.terminate()));
+    const [port] = await once(worker, "message");
+    const newAgent = await proxyAgents(new URL(`${scheme}://127.0.0.1:${port}`), undefined);
+    // The command loses the CPU just after its tunnel has opened.
+    const stalling: typeof newAgent = (options) => {
+      const agent = newAgent(options);
+      const create = agent.createConnection.bind(agent);
+      agent.createConnection = (...args) => {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 150);
+        return create(...args);
+      };
+      return agent;
+    };
+    const access = { server: "https://api.test", namespace: "default", authority: authority.certificate };
+    const transport = httpsTransport(access, { newAgent: stalling });
+    onTestFinished(() => transport.close());
+    expect(await transport.exchange({ method: "GET", path: "/version" })).toBe(1);
   });
 
   test("does not take the proxy's refusal for the API server's", async () => {

@@ -1,5 +1,7 @@
 /** The proxy through which commands reach a Kubernetes API server. It follows kubectl's rules for `HTTPS_PROXY` and `NO_PROXY`. */
-import { BlockList, isIP } from "node:net";
+import type { ClientRequest } from "node:http";
+import { BlockList, isIP, type Socket } from "node:net";
+import type { HttpsProxyAgent } from "https-proxy-agent";
 import type { NewAgent } from "#kube/transport/connection-pool.ts";
 import { StadionError } from "#operations/errors.ts";
 
@@ -45,20 +47,34 @@ export async function proxyAgents(proxy: URL, authority: string | undefined): Pr
   if (proxy.protocol.startsWith("socks")) {
     const { SocksProxyAgent } = await import("socks-proxy-agent");
     // The proxy resolves the server's name, which may be private.
-    return (options) => new SocksProxyAgent(proxy.href.replace(/^socks5:/, "socks5h:"), options);
+    return (options) => withLateHandshake(new SocksProxyAgent(proxy.href.replace(/^socks5:/, "socks5h:"), options));
   }
   const { HttpsProxyAgent } = await import("https-proxy-agent");
   const { getCACertificates } = await import("node:tls");
   const trust = proxy.protocol === "https:" && authority !== undefined && { ca: [...getCACertificates(), authority] };
   return (options) =>
     // The agent would pass on a refusal as the API server's own response.
-    new HttpsProxyAgent(proxy, { ...options, ...trust, timeout: TUNNEL_TIMEOUT_MS }).on(
+    withLateHandshake(new HttpsProxyAgent(proxy, { ...options, ...trust, timeout: TUNNEL_TIMEOUT_MS })).on(
       "proxyConnect",
       (reply, request) => {
         if (reply.statusCode !== 200)
           request.destroy(new Error(`the proxy refused the connection: ${reply.statusCode} ${reply.statusText}`));
       },
     );
+}
+
+/**
+ * Starts the TLS handshake only after the request has its connection. Node.js drops a connection that has unread data at that
+ * moment, and a near server's first reply would count. As on a direct connection, TLS waits while its socket is `connecting`.
+ */
+function withLateHandshake<T extends Pick<HttpsProxyAgent<string>, "connect">>(agent: T): T {
+  const connect = agent.connect.bind(agent);
+  const hold = ({ socket }: { readonly socket: Socket }): void => {
+    Object.assign(socket, { connecting: true });
+    setImmediate(() => Object.assign(socket, { connecting: false }).destroyed || socket.emit("connect"));
+  };
+  agent.connect = (request: ClientRequest, options) => connect(request.once("proxy", hold), options);
+  return agent;
 }
 
 /** Time allowed for the proxy to open a tunnel. */
