@@ -86,10 +86,7 @@ describe("inlinePodTemplateSchema", () => {
   it("takes quantities as strings and probe ports as int or string", () => {
     const container = at(template, "spec", "containers", "[]");
     expect(at(container, "resources", "limits", "{}")).toEqual({ type: "string" });
-    expect(at(container, "livenessProbe", "httpGet", "port")).toEqual({
-      "x-kubernetes-int-or-string": true,
-      format: "int-or-string",
-    });
+    expect(at(container, "livenessProbe", "httpGet", "port")).toEqual({ "x-kubernetes-int-or-string": true });
   });
 
   it("lets creationTimestamp be null", () => {

@@ -57,7 +57,7 @@ function inline(name: string, known: Known = new Map()): JsonObject {
 
 function structural(schema: JsonObject, known: Known): JsonObject {
   if (typeof schema.$ref === "string") return inline(schema.$ref, known);
-  if (schema.format === "int-or-string") return { "x-kubernetes-int-or-string": true, format: "int-or-string" };
+  if (schema.format === "int-or-string") return { "x-kubernetes-int-or-string": true };
   return Object.fromEntries(
     Object.entries(schema)
       .filter(([keyword]) => !DROPPED.has(keyword))

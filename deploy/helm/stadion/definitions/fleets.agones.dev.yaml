@@ -1202,7 +1202,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -1230,7 +1229,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -1264,7 +1262,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -1292,7 +1289,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -1412,7 +1408,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1441,7 +1436,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -1524,7 +1518,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1553,7 +1546,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -1777,7 +1769,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1806,7 +1797,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2053,7 +2043,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2081,7 +2070,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -2115,7 +2103,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2143,7 +2130,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -2263,7 +2249,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2292,7 +2277,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2375,7 +2359,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2404,7 +2387,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2628,7 +2610,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2657,7 +2638,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2911,7 +2891,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2939,7 +2918,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -2973,7 +2951,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -3001,7 +2978,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -3121,7 +3097,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3150,7 +3125,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -3233,7 +3207,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3262,7 +3235,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -3486,7 +3458,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3515,7 +3486,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64

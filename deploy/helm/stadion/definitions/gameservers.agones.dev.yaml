@@ -990,7 +990,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -1018,7 +1017,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   preStop:
                                     type: object
                                     properties:
@@ -1052,7 +1050,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -1080,7 +1077,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   stopSignal:
                                     type: string
                                     enum:
@@ -1200,7 +1196,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -1229,7 +1224,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -1312,7 +1306,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -1341,7 +1334,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -1565,7 +1557,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -1594,7 +1585,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -1841,7 +1831,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -1869,7 +1858,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   preStop:
                                     type: object
                                     properties:
@@ -1903,7 +1891,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -1931,7 +1918,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   stopSignal:
                                     type: string
                                     enum:
@@ -2051,7 +2037,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -2080,7 +2065,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -2163,7 +2147,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -2192,7 +2175,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -2416,7 +2398,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -2445,7 +2426,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -2699,7 +2679,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -2727,7 +2706,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   preStop:
                                     type: object
                                     properties:
@@ -2761,7 +2739,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                           scheme:
                                             type: string
                                             enum:
@@ -2789,7 +2766,6 @@ spec:
                                             type: string
                                           port:
                                             x-kubernetes-int-or-string: true
-                                            format: int-or-string
                                   stopSignal:
                                     type: string
                                     enum:
@@ -2909,7 +2885,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -2938,7 +2913,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -3021,7 +2995,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -3050,7 +3023,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64
@@ -3274,7 +3246,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                       scheme:
                                         type: string
                                         enum:
@@ -3303,7 +3274,6 @@ spec:
                                         type: string
                                       port:
                                         x-kubernetes-int-or-string: true
-                                        format: int-or-string
                                   terminationGracePeriodSeconds:
                                     type: integer
                                     format: int64

@@ -1134,7 +1134,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -1162,7 +1161,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -1196,7 +1194,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -1224,7 +1221,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -1344,7 +1340,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1373,7 +1368,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -1456,7 +1450,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1485,7 +1478,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -1709,7 +1701,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -1738,7 +1729,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -1985,7 +1975,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2013,7 +2002,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -2047,7 +2035,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2075,7 +2062,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -2195,7 +2181,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2224,7 +2209,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2307,7 +2291,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2336,7 +2319,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2560,7 +2542,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -2589,7 +2570,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -2843,7 +2823,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2871,7 +2850,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           preStop:
                                             type: object
                                             properties:
@@ -2905,7 +2883,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                                   scheme:
                                                     type: string
                                                     enum:
@@ -2933,7 +2910,6 @@ spec:
                                                     type: string
                                                   port:
                                                     x-kubernetes-int-or-string: true
-                                                    format: int-or-string
                                           stopSignal:
                                             type: string
                                             enum:
@@ -3053,7 +3029,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3082,7 +3057,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -3165,7 +3139,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3194,7 +3167,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64
@@ -3418,7 +3390,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                               scheme:
                                                 type: string
                                                 enum:
@@ -3447,7 +3418,6 @@ spec:
                                                 type: string
                                               port:
                                                 x-kubernetes-int-or-string: true
-                                                format: int-or-string
                                           terminationGracePeriodSeconds:
                                             type: integer
                                             format: int64

@@ -111,7 +111,7 @@ const podTemplates: readonly SchemaCase[] = [
     [`${POD}.overhead{}`, text],
     [
       `${POD}.containers[].livenessProbe.httpGet.port`,
-      { type: undefined, format: "int-or-string", "x-kubernetes-int-or-string": true },
+      { type: undefined, format: undefined, "x-kubernetes-int-or-string": true },
     ],
     [
       `${POD}.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution`,
