@@ -113,6 +113,8 @@ apiVersion: v1
 kind: Service
 {{ include "stadion.metadata" $namespaced }}
 spec:
+  # Games get the IPv4 address, which needs no DNS. An existing Service keeps its address, and gains one of the other family.
+  ipFamilyPolicy: PreferDualStack
   internalTrafficPolicy: Local
   # A node that loses contact with the control plane has its Pods marked unready. Health pings must still arrive.
   publishNotReadyAddresses: true
