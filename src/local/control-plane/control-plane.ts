@@ -170,7 +170,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     ],
     groups: [
       allocationGroup({ allocate, matches, gates, stopping: stop, countMistakes, clock }),
-      metricsGroup({ agent, client }),
+      metricsGroup({ agent, client, clock }),
     ],
     definitions: buildCustomResourceDefinitions({ gates }),
     version,

@@ -94,6 +94,7 @@ linux("without the annotation, a game above its limit is measured and reported, 
   expect(row.memoryBytes / 2 ** 20).toBeGreaterThan(150);
   expect(row.memoryBytes / 2 ** 20).toBeLessThan(200);
   if (hasKubectl) {
+    expect(await cluster.kubectl("top node")).toMatch(/ \d+m +\d+% +[1-9]\d+Mi +\d+%/);
     expect(await cluster.kubectl("top pods")).toMatch(new RegExp(`${game.server} +\\d+m +1\\d\\dMi`));
     expect(await cluster.kubectl(`top pod ${game.server} --containers`)).toMatch(/game +\d+m +1\d\dMi/);
   }

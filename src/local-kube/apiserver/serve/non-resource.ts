@@ -132,7 +132,7 @@ const text = (body: string): BytesResponse => ({
 });
 
 /** The Kubernetes API version implemented. Clients within one minor version are compatible. */
-const KUBERNETES = { major: "1", minor: "33" };
+const KUBERNETES = { major: "1", minor: "36" };
 
 /** `/version`. `version`: Stadion's own. */
 export function versionInfo(version: string): JsonObject {
