@@ -61,6 +61,18 @@ test("stays near its limit under load, with one request a second, and keeps the 
   expect(rig.counts.gaps).toBe(1);
 });
 
+test.each([0, 1])("restarts with %i ends between them push nothing out of a small history", async (between) => {
+  const rig = new HistoryRig();
+  rig.elect(100);
+  await rig.end(5, 2);
+  for (let restart = 0; restart < 90; restart++) {
+    rig.elect(100);
+    await rig.end(between, 3);
+  }
+  expect(rig.counts).toEqual({ ends: 5 + 90 * between, gaps: between ? 91 : 2 });
+  expect(rig.pages.size).toBe(between ? 91 : 2);
+});
+
 test("a busy namespace does not push out the ends of a quiet one", async () => {
   const rig = new HistoryRig();
   rig.elect(400);

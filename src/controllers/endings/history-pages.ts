@@ -6,50 +6,69 @@ import { MAX_HISTORY_AGE_MS } from "#api/endings/history-limits.ts";
 export const FULL_PAGE = 32;
 
 interface PageRef {
-  /** A page counts as at least a full one, so that the limit also bounds the number of pages. */
-  readonly weight: number;
+  readonly ends: number;
   /** Milliseconds since the epoch. */
   readonly until: number;
 }
 
-export class HistoryPages {
-  /** By namespace, and then by name, oldest first. */
-  readonly #namespaces = new Map<string, { readonly pages: Map<string, PageRef>; weight: number }>();
-  #weight = 0;
+interface NamespacePages {
+  /** By name, oldest first. */
+  readonly pages: Map<string, PageRef>;
+  /** The names of the pages without ends, oldest first. Each new leader writes one, to show its gap. */
+  readonly empty: Set<string>;
+  newest: string;
+  ends: number;
+}
 
-  /** Adds a namespace's newest page, or updates one. */
+export class HistoryPages {
+  readonly #namespaces = new Map<string, NamespacePages>();
+  #ends = 0;
+
+  /** Adds a namespace's newest page, or updates it. */
   set({ metadata: { namespace = "", name = "" }, spec }: MatchHistory): void {
-    const own = this.#namespaces.getOrInsertComputed(namespace, () => ({ pages: new Map(), weight: 0 }));
-    const weight = Math.max(FULL_PAGE, spec.ends.length);
-    const added = weight - (own.pages.get(name)?.weight ?? 0);
-    own.pages.set(name, { weight, until: Date.parse(spec.until) });
-    own.weight += added;
-    this.#weight += added;
+    const own = this.#namespaces.getOrInsertComputed(namespace, () => ({
+      pages: new Map(),
+      empty: new Set(),
+      newest: name,
+      ends: 0,
+    }));
+    const ends = spec.ends.length;
+    const added = ends - (own.pages.get(name)?.ends ?? 0);
+    own.pages.set(name, { ends, until: Date.parse(spec.until) });
+    own.newest = name;
+    if (ends === 0) own.empty.add(name);
+    else own.empty.delete(name);
+    own.ends += added;
+    this.#ends += added;
   }
 
   delete(namespace: string, name: string): void {
     const own = this.#namespaces.get(namespace);
-    const weight = own?.pages.get(name)?.weight ?? 0;
+    const ends = own?.pages.get(name)?.ends ?? 0;
     if (!own?.pages.delete(name)) return;
-    own.weight -= weight;
-    this.#weight -= weight;
+    own.empty.delete(name);
+    own.ends -= ends;
+    this.#ends -= ends;
     if (own.pages.size === 0) this.#namespaces.delete(namespace);
   }
 
   /**
    * The page to delete in each namespace that has one, by namespace. Above `limit`, the namespace with the most ends loses its
-   * oldest page. Only a limit of 0 takes the last page of all, however large that is.
+   * oldest page. Only a limit of 0 takes the last ends of all, however large their page is.
+   * An empty page is deleted once it has a successor, which joins the gaps around it. So the limit also bounds the number of pages.
    */
   surplus(limit: number, now: number): Map<string, string> {
-    const largest = this.#namespaces.values().reduce((most, { weight }) => Math.max(most, weight), 0);
+    const largest = this.#namespaces.values().reduce((most, { ends }) => Math.max(most, ends), 0);
     const surplus = new Map<string, string>();
-    let excess = this.#weight - limit;
-    for (const [namespace, { pages, weight }] of this.#namespaces) {
+    let excess = this.#ends - limit;
+    for (const [namespace, { pages, empty, newest, ends }] of this.#namespaces) {
       const [[name, oldest]] = pages as unknown as [[string, PageRef]];
-      const isTooMuch = limit === 0 || (excess > 0 && weight === largest && oldest.weight < this.#weight);
-      if (!isTooMuch && now - oldest.until <= MAX_HISTORY_AGE_MS) continue;
-      surplus.set(namespace, name);
-      excess -= oldest.weight;
+      const [oldestEmpty = newest] = empty;
+      const isTooMuch = limit === 0 || (excess > 0 && ends === largest && oldest.ends < this.#ends);
+      if (isTooMuch || now - oldest.until > MAX_HISTORY_AGE_MS) {
+        surplus.set(namespace, name);
+        excess -= oldest.ends;
+      } else if (oldestEmpty !== newest) surplus.set(namespace, oldestEmpty);
     }
     return surplus;
   }

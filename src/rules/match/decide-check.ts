@@ -2,7 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { hasEnded } from "../endings/classify.ts";
-import { outcomeOf } from "../endings/match-outcome.ts";
+import { type EndCause, outcomeOf } from "../endings/match-outcome.ts";
 import { type EndedMatch, isFinal, namesOf, revised, storedFacts } from "./decide-match.ts";
 import { UNKNOWN_STOP } from "./decide-stop.ts";
 import { isInMatch, readMatch } from "./read.ts";
@@ -35,13 +35,17 @@ export function decideCheck({ matchUid, server, ended, now }: CheckSnapshot): Ch
   if (hasEnded(server)) return "missing";
   // The controller has yet to see that this call came from the process that hosted the match.
   if (server.status?.state === "RequestReady") return "open";
-  const names = namesOf(server);
-  if (isInMatch(server) && names.matchUids.includes(matchUid)) return "open";
+  if (isInMatch(server) && namesOf(server).matchUids.includes(matchUid)) return "open";
   // Times have no order, so the server must show that it was Ready after this very allocation.
   if (startedAt && Number(startedAt) !== readMatch(server).readyAfter) return "missing";
   // A server that fails is never used again, so one that goes on has ended its match normally.
-  const past = { ...names, matchUids: [matchUid], matchId: "", matchLabels: [], world: "", marks: undefined };
+  return earlierEnd(server, matchUid, "Completed");
+}
+
+/** The end of a match that the server has left behind, with its time and stop if those are still stored. */
+export function earlierEnd(server: GameServer, matchUid: string, cause: EndCause): EndedMatch {
+  const past = { ...namesOf(server), matchUids: [matchUid], matchId: "", matchLabels: [], world: "", marks: undefined };
   const unseen = { endedBy: undefined, startedAt: undefined, seenAt: undefined, holdMs: 0 };
   const facts = storedFacts(past, server) ?? { endedAt: undefined, stop: UNKNOWN_STOP };
-  return revised({ names: past, reason: "Completed", cause: "Completed", ...unseen, ...facts }, server);
+  return revised({ names: past, reason: cause, cause, ...unseen, ...facts }, server);
 }
