@@ -35,3 +35,7 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer);
   },
 };
+
+/** What the wall clock shows at a monotonic time, unless it steps in between. */
+export const wallTimeOf = (monotonic: number, clock: Clock): number =>
+  Math.round(clock.now() + monotonic - clock.monotonic());

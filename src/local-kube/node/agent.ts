@@ -15,7 +15,7 @@ import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
-import type { Clock } from "#runtime/clock.ts";
+import { type Clock, wallTimeOf } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
@@ -163,7 +163,7 @@ class ProcessNodeAgent implements NodeAgent {
     const workers: PodWorkers = this.#workers(folder, store, recovered, events, (id) => monitor?.usageOf(id));
     const { usage } = this.#options;
     const monitor = usage && new UsageMonitor({ ...usage, workers: () => workers.list(), events, clock, log });
-    const containers = () => describeContainers(workers, folder);
+    const containers = () => describeContainers(workers, folder, clock);
     const files = () => containers().flatMap(({ state, logFile }) => (state === "running" ? [logFile] : []));
     const keeper = new LogRotator({ files, maxBytes: maxLogBytes, clock, log });
     const logSources = { workers, folder, endedLogs, matchLogs, keeper, clock, recovered: () => this.#isReady };
@@ -341,7 +341,7 @@ function factsOf({ nodeName, addresses, capacity }: NodeAgentOptions): NodeFacts
   return { nodeName, hostIP, podIPs, allocatable: capacity };
 }
 
-function describeContainers(workers: PodWorkers, folder: StateFolder): readonly ContainerInfo[] {
+function describeContainers(workers: PodWorkers, folder: StateFolder, clock: Clock): readonly ContainerInfo[] {
   return workers.list().flatMap((worker) => {
     const { namespace = "", name: pod = "", uid = "" } = worker.pod.metadata;
     return containersOf(worker.pod).flatMap(({ name: container }) => {
@@ -352,7 +352,9 @@ function describeContainers(workers: PodWorkers, folder: StateFolder): readonly 
       const pid = worker.pidOf(container);
       const idle = (state.kind !== "ended" && awaitsLaunch(worker.pod, container) && !existsSync(logFile)) || undefined;
       const takenPorts = worker.takenPortsOf(container);
-      const details = { pid, idle, logFile, killAt: killTimeOf(state), ...(takenPorts.length > 0 && { takenPorts }) };
+      const killTime = killTimeOf(state);
+      const killAt = killTime === undefined ? undefined : wallTimeOf(killTime, clock);
+      const details = { pid, idle, logFile, killAt, ...(takenPorts.length > 0 && { takenPorts }) };
       return [{ namespace, pod, container, state: state.kind, restartCount, ...details }];
     });
   });

@@ -41,7 +41,7 @@ export async function shutDownPods(workers: PodWorkers, stateFolder: string, clo
 async function untilOverdue(workers: PodWorkers, clock: Clock, signal: AbortSignal): Promise<void> {
   for (let overdueMs = 0; overdueMs < SLACK_MS;) {
     await clock.sleep(CHECK_MS, signal);
-    overdueMs = workers.isWithinGracePeriod(clock.now()) ? 0 : overdueMs + CHECK_MS;
+    overdueMs = workers.isWithinGracePeriod(clock.monotonic()) ? 0 : overdueMs + CHECK_MS;
   }
 }
 

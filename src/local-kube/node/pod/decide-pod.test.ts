@@ -47,6 +47,7 @@ function snapshot(
     containers: new Map(containersOf(subject).map(({ name }) => [name, view(states[name])])),
     handlers: new Set(["sdk"]),
     now,
+    monotonic: now,
     ...more,
   };
 }

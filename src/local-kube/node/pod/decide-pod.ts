@@ -21,7 +21,7 @@ export interface PodSnapshot {
   readonly graceMs: number;
   /** The user has ended the grace period, for sidecars too. */
   readonly isCutShort?: boolean;
-  /** When `mode` first caused a container to be stopped. */
+  /** The monotonic time at which `mode` first caused a container to be stopped. */
   readonly stoppingSince?: number;
   /** The terminated containers were stopped by a node shutdown. */
   readonly nodeStopped?: boolean;
@@ -29,6 +29,8 @@ export interface PodSnapshot {
   /** Names of containers that run in the agent itself. */
   readonly handlers: ReadonlySet<string>;
   readonly now: number;
+  /** Grace periods follow this time, so that a step of the wall clock cannot cut a save short. */
+  readonly monotonic: number;
 }
 
 export type PodAction =
@@ -96,7 +98,7 @@ function allFinal(pod: Pod, containers: ReadonlyMap<string, ContainerView>): boo
   return pod.spec.containers.every(({ name }) => isFinal(containers.get(name), pod, name));
 }
 
-type PodContainerViews = Omit<PodSnapshot, "mode" | "graceMs" | "now">;
+type PodContainerViews = Omit<PodSnapshot, "mode" | "graceMs" | "now" | "monotonic">;
 
 /** True once initialization is complete. Init containers are not checked after that. */
 export function isInitialized(snapshot: PodContainerViews): boolean {
@@ -202,8 +204,8 @@ class Plan {
 
   /** The whole pod shares one grace period, so a sidecar gets the remainder. */
   #graceLeft(sidecar: boolean): number {
-    const { graceMs, stoppingSince, now } = this.#snapshot;
-    return Math.max(sidecar ? MIN_SIDECAR_GRACE_MS : 0, (stoppingSince ?? now) + graceMs - now);
+    const { graceMs, stoppingSince, monotonic } = this.#snapshot;
+    return Math.max(sidecar ? MIN_SIDECAR_GRACE_MS : 0, (stoppingSince ?? monotonic) + graceMs - monotonic);
   }
 
   #longestSidecarGrace(): number {
@@ -222,9 +224,9 @@ class Plan {
       return;
     }
     // A second request to delete may shorten the grace period, never lengthen it.
-    const killAt = stopping ? stopping.since + Math.min(stopping.graceMs, longestMs) : this.#snapshot.now;
-    if (this.#snapshot.now >= killAt) this.#actions.push({ type: "kill", container: name });
-    else this.#wake(killAt);
+    const leftMs = stopping ? stopping.since + Math.min(stopping.graceMs, longestMs) - this.#snapshot.monotonic : 0;
+    if (leftMs <= 0) this.#actions.push({ type: "kill", container: name });
+    else this.#wake(this.#snapshot.now + leftMs);
   }
 
   #startAt(name: string, at: number): void {

@@ -16,6 +16,7 @@ export interface Termination {
 }
 
 export interface Stopping {
+  /** A monotonic time. */
   readonly since: number;
   readonly graceMs: number;
   readonly killed: boolean;
@@ -67,7 +68,7 @@ export function isSidecar(pod: Pod, name: string): boolean {
   return pod.spec.initContainers?.find((container) => container.name === name)?.restartPolicy === "Always";
 }
 
-/** When a container that is being stopped will be killed, in milliseconds since the epoch. */
+/** The monotonic time at which a container that is being stopped will be killed. */
 export const killTimeOf = (state: ContainerState): number | undefined =>
   state.kind === "running" && state.stopping ? state.stopping.since + state.stopping.graceMs : undefined;
 

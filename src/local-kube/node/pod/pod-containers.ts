@@ -310,7 +310,7 @@ export class PodContainers {
     const { clock, events, pod } = this.#options;
     const state = this.#views.get(name)?.state;
     if (state?.kind !== "running" || state.stopping) return;
-    this.#set(name, { state: { ...state, stopping: { since: clock.now(), graceMs, killed: false } } });
+    this.#set(name, { state: { ...state, stopping: { since: clock.monotonic(), graceMs, killed: false } } });
     const spec = this.#specs.get(name);
     const check = this.#checks.isProbing(name) ? "probe" : "postStart hook";
     const why = state.failed ? `Container ${name} failed its ${check}: stopping it` : `Stopping container ${name}`;
@@ -336,7 +336,7 @@ export class PodContainers {
   kill(name: string): void {
     const state = this.#views.get(name)?.state;
     if (state?.kind !== "running") return;
-    const since = this.#options.clock.now();
+    const since = this.#options.clock.monotonic();
     this.#set(name, { state: { ...state, stopping: { since, graceMs: 0, ...state.stopping, killed: true } } });
     this.#live.get(name)?.kill();
   }

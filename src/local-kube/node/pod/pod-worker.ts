@@ -8,7 +8,7 @@
  */
 
 import { DEFAULT_GRACE_SECONDS, type Pod, type PodStatus } from "#api/core/pod.ts";
-import type { Clock } from "#runtime/clock.ts";
+import { type Clock, wallTimeOf } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Semaphore } from "#runtime/semaphore.ts";
 import type { RunningProcess } from "../container-runtime.ts";
@@ -37,6 +37,7 @@ export class PodWorker {
   readonly #gone: () => void;
   #mode: PodMode = "run";
   #isCutShort = false;
+  /** A monotonic time. The record has it by the wall clock, for the next agent. */
   #stoppingSince: number | undefined;
   /** A node shutdown stopped the containers, under this agent or the previous one. */
   #nodeStopped = false;
@@ -152,7 +153,8 @@ export class PodWorker {
     const { store, clock, log } = this.#options;
     try {
       const recovered = await recoverViews(this.pod, store, (name) => this.#containers.runtimeOf(name), clock.now());
-      this.#stoppingSince = recovered.stoppingSince;
+      if (recovered.stoppingSince !== undefined)
+        this.#stoppingSince = clock.monotonic() - Math.max(0, clock.now() - recovered.stoppingSince);
       this.#nodeStopped = recovered.nodeStopped;
       this.#containers.adopt(recovered);
       this.#isRecovered = true;
@@ -199,6 +201,7 @@ export class PodWorker {
       containers: this.#containers.views,
       handlers: this.#containers.handlerNames,
       now: this.#options.clock.now(),
+      monotonic: this.#options.clock.monotonic(),
     };
   }
 
@@ -217,7 +220,7 @@ export class PodWorker {
   /** Records when the grace period began, so that the next agent does not restart it. */
   #noteStopping(): void {
     if (this.#mode === "run" || this.#stoppingSince !== undefined) return;
-    this.#stoppingSince = this.#options.clock.now();
+    this.#stoppingSince = this.#options.clock.monotonic();
     void this.#save();
   }
 
@@ -255,7 +258,8 @@ export class PodWorker {
   /** The next agent continues a deletion's grace period, but not a node shutdown's. */
   #stopping(): Pick<PodRecord, "stoppingSince" | "nodeStopped"> {
     if (this.#nodeStopped) return { nodeStopped: true };
-    return this.#stoppingSince === undefined ? {} : { stoppingSince: this.#stoppingSince };
+    if (this.#stoppingSince === undefined) return {};
+    return { stoppingSince: wallTimeOf(this.#stoppingSince, this.#options.clock) };
   }
 
   /**

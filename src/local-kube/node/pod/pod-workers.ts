@@ -21,7 +21,7 @@ export async function stopWithin(leftover: Leftover, graceMs: number, clock: Clo
 export class PodWorkers {
   readonly #create: (pod: Pod, gone: () => void) => PodWorker;
   readonly #workers = new Map<string, PodWorker>();
-  /** Processes whose pod is gone, each with the end of its grace period. */
+  /** Processes whose pod is gone, each with the monotonic time at which its grace period ends. */
   readonly #leftovers = new Map<Leftover, number>();
   #leftoversStopped: Promise<unknown> = Promise.resolve();
   #closed = false;
@@ -92,7 +92,7 @@ export class PodWorkers {
   }
 
   async #stopLeftover(leftover: Leftover, graceMs: number, clock: Clock): Promise<void> {
-    this.#leftovers.set(leftover, clock.now() + graceMs);
+    this.#leftovers.set(leftover, clock.monotonic() + graceMs);
     await stopWithin(leftover, graceMs, clock);
     this.#leftovers.delete(leftover);
   }
@@ -110,9 +110,9 @@ export class PodWorkers {
   }
 
   /** True while any container that is being stopped has time left. */
-  isWithinGracePeriod(now: number): boolean {
+  isWithinGracePeriod(monotonic: number): boolean {
     const states = this.list().flatMap(({ views }) => [...views.values()].map(({ state }) => state));
-    return [...this.#leftovers.values(), ...states.map(killTimeOf)].some((killAt = 0) => killAt > now);
+    return [...this.#leftovers.values(), ...states.map(killTimeOf)].some((killAt = 0) => killAt > monotonic);
   }
 
   /** Leaves all processes to the next agent. */

@@ -20,10 +20,28 @@ test("a node shutdown gives each pod its own grace period, until it is cut short
   await node.settle(119_999);
   expect(node.running).toEqual(["short/0", "sidecar/0", "long/0"]);
   await node.settle(1);
-  expect([node.running, node.workers.isWithinGracePeriod(node.clock.now())]).toEqual([["sidecar/0", "long/0"], true]);
+  expect([node.running, node.workers.isWithinGracePeriod(node.clock.monotonic())]).toEqual([
+    ["sidecar/0", "long/0"],
+    true,
+  ]);
   node.workers.endGracePeriods();
   await stopped;
   expect(node.running).toEqual([]);
+});
+
+test.each([3_600_000, -3_600_000])("a step of the clock by %i ms leaves a grace period as it is", async (stepMs) => {
+  const node = await nodeWith({ stopMs: Number.POSITIVE_INFINITY });
+  const initContainers = [container("sidecar", { restartPolicy: "Always" })];
+  await node.create({ terminationGracePeriodSeconds: 120, containers: [container("game")], initContainers });
+  await node.cluster.delete(PODS, "ns", "a");
+  await node.settle(10_000);
+  const now = node.clock.now.bind(node.clock);
+  vi.spyOn(node.clock, "now").mockImplementation(() => now() + stepMs);
+  for (const worker of node.workers.list()) worker.poke();
+  await node.settle(109_999);
+  expect(node.running).toEqual(["sidecar/0", "game/0"]);
+  await node.settle(1);
+  expect(node.running).toEqual(["sidecar/0"]);
 });
 
 test.each([
