@@ -85,8 +85,8 @@ const KEPT_CONDITIONS = ["PodScheduled", "DisruptionTarget", ALL_RESTARTING, LAS
  * to the cause of failure.
  */
 export function trimPod(pod: Pod): Pod {
-  const { name, namespace, uid, resourceVersion, labels, annotations, ownerReferences, deletionTimestamp } =
-    pod.metadata;
+  const { name, namespace, uid, resourceVersion, labels, annotations, ownerReferences } = pod.metadata;
+  const { deletionTimestamp, deletionGracePeriodSeconds } = pod.metadata;
   const { nodeName, restartPolicy } = pod.spec;
   const { phase, reason, podIPs, conditions, containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   const game = annotations?.[CONTAINER_ANNOTATION];
@@ -100,7 +100,17 @@ export function trimPod(pod: Pod): Pod {
   return {
     apiVersion: pod.apiVersion,
     kind: pod.kind,
-    metadata: { name, namespace, uid, resourceVersion, labels, annotations, ownerReferences, deletionTimestamp },
+    metadata: {
+      name,
+      namespace,
+      uid,
+      resourceVersion,
+      labels,
+      annotations,
+      ownerReferences,
+      deletionTimestamp,
+      deletionGracePeriodSeconds,
+    },
     spec: {
       containers: [...restartSettings(pod.spec.containers), ...sidecarIn(pod.spec.containers)],
       ...(pod.spec.initContainers && { initContainers: sidecarIn(pod.spec.initContainers) }),

@@ -25,7 +25,7 @@ export const restartSettings = (containers: readonly Container[]): Container[] =
     restartPolicy ? [{ name, restartPolicy, restartPolicyRules }] : [],
   );
 
-/** `Killed` means SIGKILL, which ends a grace period. */
+/** `Killed` means SIGKILL, from the end of a grace period or from anything else. */
 export type StopFailure = "Crashed" | "Killed";
 
 const KILLED = 137;

@@ -64,12 +64,24 @@ export type EndReason = keyof typeof END_REASONS;
 /** What the game did after its server had ended. It changes neither the reason nor the outcome, so it never counts against a build. */
 export const STOP_FAILURES: Readonly<Record<StopFailure, string>> = {
   Crashed: "crashed while stopping",
-  Killed: "was killed when its grace period ended",
+  Killed: "was killed while stopping",
 };
 
-/** A clause to append to a reason's summary. Empty unless the stop failed. A newer controller may know more failures. */
-export const describeFailedStop = (failure: StopFailure | undefined): string =>
-  failure ? `, and the game ${memberOf(STOP_FAILURES, failure) ?? "failed to stop"}` : "";
+/** For a killed game, where the times show whether its grace period was over. */
+export const KILLS = {
+  late: "was killed when its grace period ended",
+  early: "was killed before its grace period ended",
+} as const;
+
+/** A newer controller may know more failures. */
+export function failedStopText(failure: StopFailure, gracePeriodEnded?: boolean): string {
+  if (failure === "Killed" && gracePeriodEnded !== undefined) return gracePeriodEnded ? KILLS.late : KILLS.early;
+  return memberOf(STOP_FAILURES, failure) ?? "failed to stop";
+}
+
+/** A clause to append to a reason's summary. Empty unless the stop failed. */
+export const describeFailedStop = (failure: StopFailure | undefined, gracePeriodEnded?: boolean): string =>
+  failure ? `, and the game ${failedStopText(failure, gracePeriodEnded)}` : "";
 
 interface Ended {
   /** `Unhealthy` stands for a failure whose cause is not known. */

@@ -72,7 +72,12 @@ const Ending = Type.Object({
     Type.Unsafe<StopFailure>({
       type: "string",
       description:
-        "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended.",
+        "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if it got SIGKILL.",
+    }),
+  ),
+  gracePeriodEnded: Type.Optional(
+    Type.Boolean({
+      description: "With Killed, whether its grace period was over by then. Absent if that is not known.",
     }),
   ),
   wrapperVerdict: Type.Optional(

@@ -1,6 +1,6 @@
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { STOP_WARNINGS, TEST_RUN_KILLED } from "#api/core/supervision.ts";
-import { STOP_FAILURES } from "#api/endings/end-reason.ts";
+import { failedStopText } from "#api/endings/end-reason.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import type { EndedServer } from "#kube/caches/endings/tracker.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -30,13 +30,13 @@ export class FailedStops {
 
   /** False if the stop did not fail, or if too many like it have been reported. */
   report(ended: EndedServer): boolean {
-    const { reason, stopFailure, fleetName = "", inMatch, exitCode, signal } = ended.ending;
+    const { reason, stopFailure, gracePeriodEnded, fleetName = "", inMatch, exitCode, signal } = ended.ending;
     // This is no failure, because a test run gets less time to stop than a match.
     if (reason === "TestPassed" && signal === "SIGKILL")
       this.#warn(ended, TEST_RUN_KILLED, STOP_WARNINGS[TEST_RUN_KILLED]);
     if (!stopFailure || !this.#take([ended.namespace, fleetName, stopFailure, inMatch].join("/"))) return false;
     const exit = `exit code ${exitCode}${signal ? `, ${signal}` : ""}`;
-    this.#warn(ended, "FailedStop", `The game ${STOP_FAILURES[stopFailure]} (${exit})`);
+    this.#warn(ended, "FailedStop", `The game ${failedStopText(stopFailure, gracePeriodEnded)} (${exit})`);
     return true;
   }
 

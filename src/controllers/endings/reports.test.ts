@@ -8,7 +8,7 @@ import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
-import { LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { LAST_RUN_ANNOTATION, RUN_ANNOTATION, RUN_START_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { endingMetrics } from "../metrics/ending-metrics.ts";
@@ -164,6 +164,54 @@ test("waits for the exit throughout a long grace period, and reads it from the P
     { value: 0, labels: { failure: "Crashed" } },
     { value: 1, labels: { failure: "Killed" } },
   ]);
+});
+
+const withGrace = ({ spec, ...rest }: GameServer, terminationGracePeriodSeconds: number) =>
+  ({ ...rest, spec: { ...spec, template: { spec: { containers: [], terminationGracePeriodSeconds } } } }) as GameServer;
+
+test.each([
+  ["a set deletes its Pod", DELETING],
+  ["only its liveness probe stops it", {}],
+])("a frozen game's exit and output outlast a long grace period, if %s", async (_, deletion) => {
+  const { clock, servers, pods, ended, add } = start();
+  add("a", "Allocated");
+  servers.put(withGrace(server("a", "Unhealthy"), 600));
+  const stopping = (status = {}) => ({ ...pod("a", status), metadata: { ...pod("a").metadata, ...deletion } });
+  pods.put(stopping());
+  await clock.advance(630_000);
+  pods.put(stopping(exited(137)));
+  expect(ended).toMatchObject([{ output: "secret", ending: { reason: "HealthTimeout", exitCode: 137 } }]);
+});
+
+describe("a game that is killed while it saves, with 30 s of grace", () => {
+  const time = (seconds: number): string => new Date(Date.UTC(2030, 0, 1, 0, 0, seconds)).toISOString();
+  const killedAt = (seconds: number, metadata = {}) => {
+    const state = { terminated: { exitCode: 137, finishedAt: time(seconds) } };
+    const made = pod("a", { phase: "Failed", containerStatuses: [{ name: "game", state }] });
+    return { ...made, metadata: { ...made.metadata, ...metadata } };
+  };
+  const deleted = { deletionTimestamp: time(30), deletionGracePeriodSeconds: 30 };
+  const removed = { deletionTimestamp: time(31), deletionGracePeriodSeconds: 0 };
+  const reset = {
+    annotations: { [RUN_ANNOTATION]: "2", [RUN_START_ANNOTATION]: `${time(0)}/`, [LAST_RUN_ANNOTATION]: FAILED_STOP },
+  };
+
+  test.each([
+    ["5 s after its Pod's deletion", killedAt(5, deleted), {}, false],
+    ["30 s after its Pod's deletion", killedAt(30, deleted), {}, true],
+    ["with only the Pod's last version", killedAt(30, removed), {}, undefined],
+    ["5 s after a reset", killedAt(5), reset, false],
+    ["30 s after a reset", killedAt(30), reset, true],
+    ["without a deletion", killedAt(30), {}, undefined],
+  ])("%s", (_, killed, metadata, gracePeriodEnded) => {
+    const { servers, pods, ended, add } = start();
+    add("a", "Allocated");
+    servers.put(withGrace(server("a", "Shutdown", metadata), 30));
+    pods.put(killed);
+    expect(ended.map(({ ending }) => [ending.stopFailure, ending.gracePeriodEnded])).toEqual([
+      ["Killed", gracePeriodEnded],
+    ]);
+  });
 });
 
 describe("if the watch of servers is behind that of Pods, as after an etcd restore", () => {

@@ -19,7 +19,7 @@ export function endingMetrics(registry: Registry, { endings, clock }: EndingMetr
   });
   const failedStops = new Counter({
     name: "stadion_gameserver_failed_stops_total",
-    help: "Games that crashed while stopping, or were killed when their grace period ended",
+    help: "Games that crashed or were killed while stopping",
     labelNames: ["fleet_name", "namespace", "failure"],
     registers: [registry],
   });

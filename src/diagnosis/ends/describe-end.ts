@@ -63,7 +63,7 @@ function stopClause(cause: Cause): string {
   // The host may have run low before the grace period ended.
   if (cause.reason === "OutOfMemory" && stopFailure === "Killed")
     return `, and was killed before it had stopped${exitClause(cause)}`;
-  if (!stopExitCode || stopFailure) return describeFailedStop(stopFailure) + exitClause(cause);
+  if (!stopExitCode || stopFailure) return describeFailedStop(stopFailure, cause.gracePeriodEnded) + exitClause(cause);
   return stopExitCode === EXIT_CODE_LOST
     ? ", but a start script hid the game's exit code, so the game may have crashed or not saved"
     : `, and the run ended on a stop signal${exitClause(cause)}, so the game may not have saved`;

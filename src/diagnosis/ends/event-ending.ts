@@ -1,6 +1,6 @@
 /** Tells from a game server's Events how it ended, for one that has no record. */
 import type { Event } from "#api/core/event.ts";
-import { type EndReason, STOP_FAILURES } from "#api/endings/end-reason.ts";
+import { type EndReason, KILLS, STOP_FAILURES } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { knownReason } from "./describe-end.ts";
 
@@ -31,10 +31,20 @@ export function endingOfEvents(events: readonly Note[]): { reason?: EndReason; p
   return {};
 }
 
+type FailedStop = Pick<Ending, "stopFailure" | "gracePeriodEnded">;
+
+/** By the event's text. */
+const FAILED_STOPS = new Map<string | undefined, FailedStop>([
+  [STOP_FAILURES.Crashed, { stopFailure: "Crashed" }],
+  [STOP_FAILURES.Killed, { stopFailure: "Killed" }],
+  [KILLS.late, { stopFailure: "Killed", gracePeriodEnded: true }],
+  [KILLS.early, { stopFailure: "Killed", gracePeriodEnded: false }],
+]);
+
 /** What a `FailedStop` event says. It can outlast the record, and needs no CRD. */
-export function failedStopIn(events: readonly Note[]): Pick<Ending, "stopFailure" | "exitCode" | "signal"> | undefined {
+export function failedStopIn(events: readonly Note[]): (FailedStop & Pick<Ending, "exitCode" | "signal">) | undefined {
   const message = events.find(({ reason }) => reason === "FailedStop")?.message ?? "";
   const [, text, code, signal] = /^The game (.+) \(exit code (\d+)(?:, (\w+))?\)$/.exec(message) ?? [];
-  const stopFailure = (["Crashed", "Killed"] as const).find((each) => STOP_FAILURES[each] === text);
-  return stopFailure && { stopFailure, exitCode: Number(code), signal };
+  const stop = FAILED_STOPS.get(text);
+  return stop && { ...stop, exitCode: Number(code), signal };
 }

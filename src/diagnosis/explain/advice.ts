@@ -55,9 +55,14 @@ const BY_SIGNAL: ReadonlyMap<string | undefined, string> = new Map([
   ["SIGTERM", "Something outside the cluster told the game to stop. Check the node's other services and scripts."],
 ]);
 
+const TOO_SLOW = `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds in the Fleet's Pod template. ${STOP_TARGET_ADVICE}`;
+
+const KILLED_EARLY =
+  "Check the game's save. Something sent it SIGKILL: a person, a script, a forced deletion or the out-of-memory killer, which the node's kernel log shows.";
+
 const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Crashed: `Read the game's output, and check its save. If the game always exits with an error on SIGTERM, stop it in its own way, with --stop-command or --stop-signal (launch.stopCommand or launch.stopSignal without the wrapper). ${NORMAL_EXIT_CODES}`,
-  Killed: `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds in the Fleet's Pod template. ${STOP_TARGET_ADVICE}`,
+  Killed: `Either its grace period ended, or something else sent it SIGKILL. ${TOO_SLOW}`,
 };
 
 const HIDDEN_CRASH = `${BY_STOP_FAILURE.Crashed} Shutdown() gives the match the outcome Completed, so after a crash, the game and its start script must exit with an error without calling it.`;
@@ -94,6 +99,8 @@ export function adviceFor(failure: Cause, fleet?: Fleet): string | undefined {
   if (skippedRecovery(failure)) return SKIPPED_RECOVERY;
   if (failure.stopExitCode === EXIT_CODE_LOST) return HIDDEN_CODE;
   if (reason === "OutOfMemory") return `${BY_REASON[reason]}${stopFailure ? " Check the game's save." : ""}`;
+  if (stopFailure === "Killed" && failure.gracePeriodEnded !== undefined)
+    return failure.gracePeriodEnded ? TOO_SLOW : KILLED_EARLY;
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
   if (reason === "NeverReady" && exitCode === 0)
     return (stateSeconds?.starting ?? 0) < SLOW_START_SECONDS

@@ -17,17 +17,20 @@ export interface Limit {
   readonly advice: string | undefined;
 }
 
-type Cause = Partial<Pick<Ending, "reason" | "stopFailure">>;
+type Cause = Partial<Pick<Ending, "reason" | "stopFailure" | "gracePeriodEnded">>;
 
 /** Undefined unless one of the wrapper's limits explains the end. */
-export function explainLimit({ reason, stopFailure }: Cause, verdict: WrapperVerdict | undefined): Limit | undefined {
+export function explainLimit(
+  { reason, stopFailure, gracePeriodEnded }: Cause,
+  verdict: WrapperVerdict | undefined,
+): Limit | undefined {
   const { limit, seconds } = verdict ?? {};
   if (reason === "HealthTimeout" && limit === "Silent")
     return { summary: `The game stopped answering --players-command for ${seconds} seconds`, advice: SILENT_ADVICE };
   if (reason !== "Completed" || limit !== "Empty") return undefined;
   return {
-    summary: `The wrapper ended the match: it had no players for ${seconds} seconds${describeFailedStop(stopFailure)}`,
-    advice: adviceFor({ reason, stopFailure }),
+    summary: `The wrapper ended the match: it had no players for ${seconds} seconds${describeFailedStop(stopFailure, gracePeriodEnded)}`,
+    advice: adviceFor({ reason, stopFailure, gracePeriodEnded }),
   };
 }
 

@@ -20,7 +20,8 @@ export async function withRevisions<T extends ServerExplanation | FleetExplanati
 ): Promise<T> {
   const ending = found.kind === "Fleet" ? found.failures[0] : found.ending;
   // A bad node or a limit has its own advice.
-  const killed = ending?.stopFailure === "Killed" && found.advice === adviceFor(ending) ? ending : undefined;
+  const mayBeTooSlow = ending?.stopFailure === "Killed" && ending.gracePeriodEnded !== false;
+  const killed = mayBeTooSlow && found.advice === adviceFor(ending) ? ending : undefined;
   const name = found.undoFleet ?? killed?.fleetName;
   const fleet = name && (await context.client.get(FLEETS, found.namespace, name).catch(() => undefined));
   if (!fleet) return found;

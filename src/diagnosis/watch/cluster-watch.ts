@@ -191,13 +191,14 @@ export class ClusterWatch {
 }
 
 function trimPod(pod: Pod): Pod {
-  const { namespace, name, uid, resourceVersion, ownerReferences, deletionTimestamp } = pod.metadata;
+  const { namespace, name, uid, resourceVersion, ownerReferences, deletionTimestamp, deletionGracePeriodSeconds } =
+    pod.metadata;
   const conditions = pod.status?.conditions?.filter(
     (each) => each.type === "PodScheduled" || each.type === "DisruptionTarget",
   );
   return {
     ...pod,
-    metadata: { namespace, name, uid, resourceVersion, ownerReferences, deletionTimestamp },
+    metadata: { namespace, name, uid, resourceVersion, ownerReferences, deletionTimestamp, deletionGracePeriodSeconds },
     spec: { containers: [] },
     status: { ...pod.status, conditions },
   };

@@ -137,7 +137,10 @@ spec:
                   description: The signal that the exit code stands for, such as SIGSEGV.
                 stopFailure:
                   type: string
-                  description: "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended."
+                  description: "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if it got SIGKILL."
+                gracePeriodEnded:
+                  type: boolean
+                  description: With Killed, whether its grace period was over by then. Absent if that is not known.
                 wrapperVerdict:
                   type: object
                   required:

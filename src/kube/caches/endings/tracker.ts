@@ -20,8 +20,10 @@ import {
   type Surroundings,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { deletionStart, outlastedGracePeriod } from "#rules/endings/grace-period.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
+import { gracePeriodMs } from "#rules/gameserver/stopping.ts";
 import { recordedEnd } from "#rules/match/end-cause.ts";
 import { resetAsShutdown } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -32,10 +34,10 @@ import { describeEnding, describeExit, type EndingSnapshot, endingMessage, outpu
 import { RecentMatches } from "./recent-matches.ts";
 import { StateTimer, type Timing } from "./state-timer.ts";
 
-/** How long a report waits for the game's exit. It exceeds a Pod's default grace period of 30 s. */
+/** How long a report waits for the game's exit, besides the grace period of a game that is being stopped. */
 const EXIT_WAIT_MS = 45_000;
-/** Limits how long a Pod's own grace period extends that wait. */
-const MAX_GRACE_SECONDS = 86_400;
+/** Limits how long a grace period extends that wait. */
+const MAX_GRACE_MS = 86_400_000;
 
 const MAX_POD_VERSIONS = 8;
 
@@ -109,6 +111,8 @@ interface Stopping extends EndingVerdict {
   readonly wasDeletedLater: boolean;
   /** Whether the Pod's deletion, which starts its grace period, has been seen. */
   isTerminating: boolean;
+  /** When that deletion began, if the Pod has shown it. */
+  deletedAt?: number | undefined;
   cancelTimeout: () => void;
   readonly settle: (ending: Ending) => void;
 }
@@ -278,7 +282,9 @@ export class EndingTracker implements Runnable {
     };
     const versions = pod && isBystander ? [...(living?.podVersions ?? []), pod] : [];
     const verdict = decide(versions.findLast((each) => !isNewerVersion(each, server)) ?? pod);
-    const cancelTimeout = this.#reportAfter(EXIT_WAIT_MS, server);
+    // The liveness probe stops a frozen game, even if nothing deletes its Pod.
+    const isFrozen = verdict.ending.reason === "HealthTimeout";
+    const cancelTimeout = this.#reportAfter(isFrozen ? stopWaitMs(server) : EXIT_WAIT_MS, server);
     const { promise, resolve } = Promise.withResolvers<void>();
     let final: Ending | undefined;
     const settle = (ending: Ending): void => {
@@ -323,12 +329,11 @@ export class EndingTracker implements Runnable {
     if (!stopping) return;
     if (this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(pod));
     stopping.exit ??= gameExit(stopping.server, pod);
-    if (stopping.isOrderly && !stopping.isTerminating && pod.metadata.deletionTimestamp) {
-      const graceSeconds = Number(stopping.server.spec.template.spec?.terminationGracePeriodSeconds ?? 0);
+    if (!stopping.isTerminating && pod.metadata.deletionTimestamp) {
       stopping.isTerminating = true;
+      stopping.deletedAt = deletionStart(pod);
       stopping.cancelTimeout();
-      const waitMs = EXIT_WAIT_MS + Math.min(graceSeconds, MAX_GRACE_SECONDS) * 1000;
-      stopping.cancelTimeout = this.#reportAfter(waitMs, stopping.server);
+      stopping.cancelTimeout = this.#reportAfter(stopWaitMs(stopping.server), stopping.server);
     }
     // The Pod's final status can still revise other reasons.
     const isSettled = stopping.exit && END_REASONS[stopping.ending.reason].group === "Failed";
@@ -370,6 +375,8 @@ export class EndingTracker implements Runnable {
   }
 }
 
+const stopWaitMs = (server: GameServer): number => EXIT_WAIT_MS + Math.min(gracePeriodMs(server), MAX_GRACE_MS);
+
 const withDeletion = (pod: Pod, deletionTimestamp: string | undefined): Pod => ({
   ...pod,
   metadata: { ...pod.metadata, deletionTimestamp },
@@ -405,7 +412,10 @@ function reportOf(stopping: Stopping, pod: Pod | undefined): EndedServer {
   const reason = reviseReason(stopping.ending.reason, server, stopping.wasDeletedLater ? undisturbed(pod) : pod);
   const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
   const stopFailure = isOrderly && isOrderlyStop(reason, server) && exit && failedStop(exit);
-  const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...(stopFailure && { stopFailure }) };
+  const gracePeriodEnded =
+    stopFailure === "Killed" ? outlastedGracePeriod(server, stopping.deletedAt, exit) : undefined;
+  const stop = stopFailure && { stopFailure, ...(gracePeriodEnded !== undefined && { gracePeriodEnded }) };
+  const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...stop };
   return {
     namespace: server.metadata.namespace ?? "",
     ending: { ...ending, ...recordedEnd(before, server, ending) },
