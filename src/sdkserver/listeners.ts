@@ -10,6 +10,7 @@ import { type Listener, PortInUseError } from "#net/grpc/listener.ts";
 import { type Page, RestListeners } from "#net/grpc/rest.ts";
 import { GrpcListeners } from "#net/grpc/service.ts";
 import type { AllowedHosts } from "#net/http/allowed-hosts.ts";
+import type { EarlyPort } from "#net/http/early-port.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
@@ -22,6 +23,8 @@ export interface ListenerPair {
   close(): Promise<void>;
 }
 
+export type EarlySdkPorts = Readonly<Record<"grpc" | "http", EarlyPort | undefined>>;
+
 export interface OpenOptions {
   readonly session: GameServerSession;
   readonly gates: FeatureGates;
@@ -31,6 +34,8 @@ export interface OpenOptions {
   readonly allowedHosts?: AllowedHosts;
   /** Exact ports to bind, such as those used before a restart. There is no fallback. */
   readonly ports?: { readonly grpcPort: number; readonly httpPort: number };
+  /** Those of `ports` that are open already. */
+  readonly early?: EarlySdkPorts | undefined;
   /** Tried before the range, unless `ports` is set. */
   readonly preferred?: { readonly grpcPort?: number; readonly httpPort?: number };
   /** Ports assigned to other games. They are skipped even if currently unbound. */
@@ -100,6 +105,7 @@ export class SdkListeners {
     log,
     allowedHosts,
     ports,
+    early,
     preferred,
     reserved = new Set(),
     around = (methods) => methods,
@@ -110,11 +116,11 @@ export class SdkListeners {
     const methods = around(sdkMethods(session, gates, log, maxListItems));
     const at = { host: this.#host, onConnectionLimit };
     const grpc = await this.#at(ports?.grpcPort, preferred?.grpcPort, reserved, (port) =>
-      this.#grpc.open({ ...at, port, methods: aroundGrpc?.(methods) ?? methods }),
+      this.#grpc.open({ ...at, port, early: early?.grpc, methods: aroundGrpc?.(methods) ?? methods }),
     );
     try {
       const rest = await this.#at(ports?.httpPort, preferred?.httpPort, reserved, (port) =>
-        this.#rest.open({ ...at, port, methods, page, allowedHosts }),
+        this.#rest.open({ ...at, port, early: early?.http, methods, page, allowedHosts }),
       );
       return {
         grpcPort: grpc.port,

@@ -6,6 +6,7 @@ import { freePort } from "#tests/process-harness/free-port.ts";
 import { gameSpec } from "#tests/process-harness/manifests.ts";
 import { readProcess } from "#tests/process-harness/processes.ts";
 import { SdkServerProgram } from "#tests/process-harness/sdk-server.ts";
+import { SlowLoad } from "#tests/process-harness/slow-load.ts";
 import type { Outcome, Subject } from "./sequences.ts";
 import type { Environment } from "./workspace.ts";
 
@@ -27,8 +28,12 @@ type Mode = (cluster: Cluster, recorded?: string) => Promise<SdkServer>;
 export const MODES: Readonly<Record<string, Mode>> = {
   "local mode": (_, recorded) => localMode(recorded),
   "node agent": nodeAgent,
-  sidecar,
+  sidecar: (cluster) => sidecar(cluster),
 };
+
+/** A sidecar that does not finish loading until a client has connected to it. */
+export const loadingSidecar = (cluster: Cluster): Promise<SdkServer> =>
+  sidecar(cluster, new SlowLoad(cluster.kubeconfig));
 
 /** A smoke run tests each scenario of a client in one mode. Consecutive values of `turn` take the modes in turn. */
 export function modeTags(mode: string, turn: number, modes: readonly string[] = Object.keys(MODES)): string[] {
@@ -90,7 +95,7 @@ async function nodeAgent(cluster: Cluster): Promise<SdkServer> {
 }
 
 /** Serves a development GameServer, which has no Pod, through the cluster's HTTPS API. */
-async function sidecar(cluster: Cluster): Promise<SdkServer> {
+async function sidecar(cluster: Cluster, loading?: SlowLoad): Promise<SdkServer> {
   const subject = await createGameServer(
     cluster,
     {
@@ -102,11 +107,14 @@ async function sidecar(cluster: Cluster): Promise<SdkServer> {
   const server = await standalone([], {
     GAMESERVER_NAME: subject.name,
     POD_NAMESPACE: "default",
-    KUBECONFIG: cluster.kubeconfig,
+    KUBECONFIG: loading?.file ?? cluster.kubeconfig,
   });
   return {
     ...server,
-    start: () => server.start().then(() => subject),
+    async start() {
+      await Promise.all([server.start(), loading?.endAfterConnection(Object.values(server.env).map(Number))]);
+      return subject;
+    },
     verify: (outcome) => expectStored(cluster, subject.name, outcome).then(server.stop),
   };
 }

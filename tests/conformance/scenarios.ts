@@ -71,7 +71,7 @@ export const SCENARIOS: readonly Scenario[] = [
 /** Steps that `stepRunner` composes from several calls. All others are driver commands. */
 const COMPOSED_STEPS = new Set(["gameserver", "watch", "watched", "state", "timestamp-label", "uid-annotation"]);
 
-function fromSequence(name: SequenceName): Scenario {
+export function fromSequence(name: SequenceName): Scenario {
   return {
     name,
     recorded: SEQUENCES[name](NO_SUBJECT).recorded,

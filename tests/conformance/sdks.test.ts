@@ -3,8 +3,8 @@ import { Driver } from "./driver.ts";
 import { playExample } from "./example.ts";
 import { FAILURE_SCENARIOS } from "./failure-scenarios.ts";
 import { MockServer } from "./mock-server.ts";
-import { localMode, MODES, modeTags, reservePort, useConformanceCluster } from "./modes.ts";
-import { SCENARIOS } from "./scenarios.ts";
+import { loadingSidecar, localMode, MODES, modeTags, reservePort, useConformanceCluster } from "./modes.ts";
+import { fromSequence, SCENARIOS } from "./scenarios.ts";
 import { type Consumer, isSelected, loadSdk, SDK_IDS } from "./sdk.ts";
 import { BUILD_TIMEOUT_MS } from "./workspace.ts";
 
@@ -53,6 +53,14 @@ function testConsumer(build: () => Promise<Consumer>, turn: number): void {
           await run(driver, server, subject);
           await driver.finish();
         });
+
+    test.concurrent("sidecar: the game connects before the sidecar has loaded", async () => {
+      await using server = await loadingSidecar(cluster);
+      await using driver = new Driver(consumer, server.env);
+      const [, subject] = await Promise.all([driver.connect(), server.start()]);
+      await fromSequence("life").run(driver, server, subject);
+      await driver.finish();
+    });
 
     test("the example game runs as a Fleet", ({ skip }) =>
       consumer.example ? playExample(cluster, consumer.example, consumer.env) : skip());

@@ -36,10 +36,10 @@ export const sdkServerBuilds = (entry: string): readonly BuildOptions[] => [
   {
     ...COMPACT,
     ...COMMON_JS,
-    entryPoints: { [nameOf(SIDECAR_FILES.script)]: entry },
+    entryPoints: { [nameOf(SIDECAR_FILES.script)]: "src/bin/wiring/sdk-server-program.ts" },
     plugins: [leaveOutUnused],
-    // A `vm.Script` has neither `require` nor `import()` of its own.
-    banner: { js: "(function (require) {" },
+    // A `vm.Script` has no `require`, `module` or `import()` of its own.
+    banner: { js: "(function (require, module) {" },
     footer: { js: "})" },
     supported: { "dynamic-import": false },
   },

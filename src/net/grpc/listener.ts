@@ -1,7 +1,8 @@
 /** Socket handling shared by the gRPC and REST listeners. */
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { Clock } from "#runtime/clock.ts";
-import { listen } from "../http/listen.ts";
+import type { EarlyPort } from "../http/early-port.ts";
+import { listen, takeOver } from "../http/listen.ts";
 
 /** A listening socket that serves bound methods. */
 export interface Listener {
@@ -22,6 +23,8 @@ export interface ListenerOptions {
   /** Address to bind: a literal or a name; an empty one means all interfaces. */
   readonly host: string;
   readonly port: number;
+  /** That port, if it is open already. */
+  readonly early?: EarlyPort | undefined;
   /** Called for each connection refused at `MAX_CONNECTIONS`. Idle connections are closed at that point. */
   readonly onConnectionLimit?: () => void;
 }
@@ -47,7 +50,7 @@ export class PortInUseError extends Error {
  */
 export async function openServer(
   server: Server,
-  { host, port, onConnectionLimit }: ListenerOptions,
+  { host, port, early, onConnectionLimit }: ListenerOptions,
   makeRoom = (): void => {},
 ): Promise<number> {
   server.maxConnections = MAX_CONNECTIONS;
@@ -56,7 +59,8 @@ export async function openServer(
     onConnectionLimit?.();
   });
   try {
-    await listen(server, { port, ...(host && { host }) });
+    const place = { port, ...(host && { host }) };
+    await (early ? takeOver(server, place, early) : listen(server, place));
   } catch (cause) {
     throw (cause as NodeJS.ErrnoException).code === "EADDRINUSE"
       ? new PortInUseError({ host, port }, { cause })

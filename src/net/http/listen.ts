@@ -1,11 +1,12 @@
 /** Listens on TCP ports and local sockets, and handles stale or deleted socket files. */
 
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { unlink } from "node:fs/promises";
 import { type AddressInfo, createServer, type ListenOptions, Server } from "node:net";
 import type { Clock } from "#runtime/clock.ts";
 import { noteListener } from "#runtime/unpatched-node.ts";
+import { bind, firstAddress } from "./bind.ts";
+import type { EarlyPort } from "./early-port.ts";
 import { socketAddress, usesNamedPipes } from "./local-socket.ts";
 import { isSocketListening } from "./socket-probe.ts";
 
@@ -13,17 +14,27 @@ import { isSocketListening } from "./socket-probe.ts";
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * Resolves when the server accepts connections. Rejects with the system's error (`EADDRINUSE`, `EACCES`, …). Later errors concern a single
- * connection, as when too many files are open, and are ignored. `localhost` means 127.0.0.1, and also `::1` where that is available.
+ * Resolves when the server accepts connections. Rejects with the system's error (`EADDRINUSE`, `EACCES`, …).
+ * `localhost` means 127.0.0.1, and also `::1` where that is available.
  */
 export async function listen(server: Server, options: ListenOptions): Promise<void> {
-  if (options.host === "localhost") {
-    await listen(server, { ...options, host: "127.0.0.1" });
-    return addIpv6Loopback(server);
+  await bind(server, options.path ? { ...options, path: socketAddress(options.path) } : firstAddress(options));
+  await completeListener(server, options);
+}
+
+/** Like `listen`, on a port that was opened early with the same options. The server gets the held connections first, in their order. */
+export async function takeOver(server: Server, options: ListenOptions, early: EarlyPort): Promise<void> {
+  await bind(server, early.server);
+  for (const socket of early.held.splice(0)) {
+    server.emit("connection", socket);
+    socket.resume();
   }
-  await once(server.listen(options.path ? { ...options, path: socketAddress(options.path) } : options), "listening");
-  server.on("error", () => {});
+  await completeListener(server, options);
+}
+
+async function completeListener(server: Server, { host }: ListenOptions): Promise<void> {
   noteListener(server.address());
+  if (host === "localhost") await addIpv6Loopback(server);
 }
 
 async function addIpv6Loopback(server: Server): Promise<void> {

@@ -17,7 +17,7 @@ import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { holdsAny } from "#runtime/socket-owner.ts";
 import { informerSource, trimGameServer } from "../game-server-source.ts";
 import { handleProbe } from "../health-probe.ts";
-import { type ListenerPair, SdkListeners } from "../listeners.ts";
+import { type EarlySdkPorts, type ListenerPair, SdkListeners } from "../listeners.ts";
 import { GameRuns, type RunsOptions } from "../runs/game-runs.ts";
 import { runnerRoute } from "../runs/runner-route.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
@@ -38,6 +38,8 @@ export interface SidecarOptions {
   readonly allowedHosts?: AllowedHosts;
   readonly grpcPort: number;
   readonly httpPort: number;
+  /** The SDK ports that are open already. Their connections are served once the state file is loaded. */
+  readonly early?: EarlySdkPorts | undefined;
   /** Bound on all interfaces, because the kubelet probes from outside the Pod. */
   readonly healthPort: number;
   /** Keeps serving after a signal until the game calls Shutdown. For Pods whose containers are all signaled together. */
@@ -164,9 +166,9 @@ async function open(runs: GameRuns, options: SidecarOptions): Promise<OpenPorts>
   const listeners = new SdkListeners({ host, portRange: { first: 0, last: 0 }, clock, random });
   const { maxListItems } = options;
   const page = runnerRoute(runs, (inode) => holdsAny(process.pid, [inode]));
-  const openAt = (ports: Pick<ListenerPair, "grpcPort" | "httpPort">): Promise<ListenerPair> =>
-    listeners.open({ session: runs.session, gates, maxListItems, log, allowedHosts, ports, page });
-  let pair = await openAt({ grpcPort, httpPort });
+  const openAt = (ports: Pick<ListenerPair, "grpcPort" | "httpPort">, early?: EarlySdkPorts): Promise<ListenerPair> =>
+    listeners.open({ session: runs.session, gates, maxListItems, log, allowedHosts, ports, early, page });
+  let pair = await openAt({ grpcPort, httpPort }, options.early);
   const health = createTimedServer(clock, (request, response) => {
     const { status, body } = handleProbe(runs, (request.url ?? "").replace(/\?.*/s, ""));
     response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(body);

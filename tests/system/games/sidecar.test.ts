@@ -3,11 +3,14 @@
  * @module-tag extra
  */
 
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { afterAll, beforeAll, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { EVENTS } from "#api/core/resources.ts";
@@ -20,7 +23,9 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { type EmbeddedServer, startEmbedded } from "#tests/kubernetes/rig/embedded.ts";
 import { CutProxy } from "#tests/process-harness/cut-proxy.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
+import { freePort } from "#tests/process-harness/free-port.ts";
 import { SdkServerProgram } from "#tests/process-harness/sdk-server.ts";
+import { SlowLoad } from "#tests/process-harness/slow-load.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 
 let folder: string;
@@ -80,6 +85,16 @@ const sidecar = (name: string, flags: readonly string[] = [], env: Readonly<Reco
   });
 
 const WITHOUT_SIDECARS = { FEATURE_GATES: "SidecarContainers=false" };
+
+/** Connects as soon as the port is open. */
+const connectTo = (port: number, host = "127.0.0.1"): Promise<Socket> =>
+  eventually(() => connectOnce(port, host), { every: 10 });
+
+async function connectOnce(port: number, host = "127.0.0.1"): Promise<Socket> {
+  const socket = connect(port, host);
+  await once(socket, "connect");
+  return socket;
+}
 
 async function ask(port: number | undefined, path: string): Promise<{ status: number; body: string }> {
   const { promise, resolve, reject } = Promise.withResolvers<{ status: number; body: string }>();
@@ -172,6 +187,69 @@ test("waits for the API server on start, and already accepts the game's calls", 
     proxy.restore();
   }
   await hasState("early", "RequestReady");
+});
+
+test("connections made while it loads are served in their order, without the API server", {
+  tags: "main",
+}, async () => {
+  await scheduled("loading");
+  const stateFile = join(folder, "early.json");
+  writeFileSync(stateFile, "{}");
+  const loading = new SlowLoad(stateFile);
+  const [grpcPort, httpPort] = [await freePort(), await freePort()];
+  await using program = sidecar("loading", [`--grpc-port=${grpcPort}`, `--http-port=${httpPort}`], {
+    STATE_FILE: loading.file,
+  });
+  const grpc = await connectTo(grpcPort);
+  const session = connectHttp2("http://localhost", { createConnection: () => grpc }).on("error", () => {});
+  onTestFinished(() => session.destroy());
+  const greeted = once(session, "remoteSettings");
+  const send = async (request: string, body = "") => {
+    const socket = await connectTo(httpPort);
+    socket.write(
+      `${request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+    );
+    return { response: text(socket) };
+  };
+  (await connectTo(httpPort)).resetAndDestroy();
+  const unknown = await send("GET /none");
+  const labels = [];
+  for (const value of ["first", "second", "last"])
+    labels.push(await send("PUT /metadata/label", JSON.stringify({ key: "order", value })));
+  expect(program.out).not.toContain("SDK server is listening");
+
+  proxy.cut();
+  onTestFinished(() => proxy.restore());
+  await loading.end();
+  await greeted;
+  expect(await unknown.response).toMatch(/^HTTP\/1.1 404/);
+  proxy.restore();
+  for (const { response } of labels) expect(await response).toMatch(/^HTTP\/1.1 200/);
+  await eventually(async () => expect((await server("loading")).metadata.labels?.["agones.dev/sdk-order"]).toBe("last"));
+  expect(await program.ports()).toMatchObject({ grpcPort, httpPort });
+});
+
+test.each(["--grpc-port", "--http-port"])("a taken port is reported with the flag %s", async (flag) => {
+  await using holder = createServer().listen(0, "127.0.0.1");
+  await once(holder, "listening");
+  const { port } = holder.address() as AddressInfo;
+  await using program = sidecar("taken", [`${flag}=${port}`]);
+  const { code, err } = await program.ended;
+  expect(code).toBe(1);
+  expect(err).toContain(
+    `port ${port} on localhost is in use by another process: stop that process, or choose another port with ${flag}`,
+  );
+});
+
+test("its ports stay closed during --delay, and on every address but --address", async () => {
+  await scheduled("elsewhere");
+  const [delayed, elsewhere] = [await freePort(), await freePort()];
+  await using _waiting = sidecar("elsewhere", [`--http-port=${delayed}`, "--delay=600"]);
+  await using program = sidecar("elsewhere", [`--http-port=${elsewhere}`], { ADDRESS: "127.0.0.2" });
+  await program.ports();
+  (await connectOnce(elsewhere, "127.0.0.2")).destroy();
+  for (const port of [delayed, elsewhere])
+    await expect(connectOnce(port)).rejects.toMatchObject({ code: "ECONNREFUSED" });
 });
 
 test("flushes pending writes on shutdown, and exits", async () => {

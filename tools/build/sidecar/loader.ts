@@ -1,10 +1,10 @@
 /** The entry point of the SDK image. It is bundled as CommonJS. */
 import { join } from "node:path";
-import { runScript } from "./script.ts";
+import { beginSdkServer } from "../../../src/bin/wiring/sdk-server-start.ts";
 
-const { LOCAL, TEST } = process.env;
-const mayBeLocal = LOCAL || TEST || process.argv.some((word) => /^-+(local|test)\b/.test(word));
-
-// The script leaves out local mode, which the complete program has.
-if (mayBeLocal) require(join(__dirname, "sdk-server.mjs"));
-else runScript(__dirname, require);
+void beginSdkServer().then(async ({ isLocal, ports }) => {
+  // The script leaves out local mode, which the complete program has.
+  if (isLocal) require(join(__dirname, "sdk-server.mjs"));
+  // A static import would load its built-in modules before the ports are open.
+  else (await import("./script.ts")).runScript(__dirname, require, ports);
+});

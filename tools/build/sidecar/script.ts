@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
+import type { EarlySdkPorts } from "#sdkserver/listeners.ts";
+import type * as program from "../../../src/bin/wiring/sdk-server-program.ts";
 import { SIDECAR_FILES } from "./command.ts";
 
 /** Every sidecar uses these. They are loaded before the flags change, while their own bytecode is still valid. */
@@ -34,13 +36,15 @@ const digestOf = (source: Buffer, bytecode: Buffer): Buffer =>
   createHash("sha256").update(process.arch).update(source).update(bytecode).digest();
 
 /** `require` resolves the script's imports. */
-export function runScript(folder: string, require: (id: string) => unknown): Script {
+export function runScript(folder: string, require: (id: string) => unknown, early?: EarlySdkPorts): Script {
   for (const name of BUILT_INS) process.getBuiltinModule(name);
   setFlagsFromString(V8_FLAGS.join(" "));
   const filename = join(folder, SIDECAR_FILES.script);
   const source = readFileSync(filename);
   const script = new Script(source.toString(), { filename, cachedData: readCache(folder, source) });
-  script.runInThisContext()(require);
+  const module = { exports: {} as typeof program };
+  script.runInThisContext()(require, module);
+  module.exports.runSdkServer(early);
   return script;
 }
 

@@ -99,7 +99,7 @@ test.each<[string, (cache: string, script: string) => void]>([
   ["is damaged", (cache) => edit(cache, (bytes) => bytes.fill(1, 50_000, 60_000))],
   [
     "is for another script of the same length",
-    (_, script) => edit(script, (bytes) => bytes.write("(function(require)  {")),
+    (_, script) => edit(script, (bytes) => bytes.write("(function(require,module)   {")),
   ],
 ])("the sidecar starts if its cache %s", async (_, spoil) => {
   const folder = mkdtempSync(join(home, "spoilt-"));
