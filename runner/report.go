@@ -20,6 +20,8 @@ const (
 	firstPause    = 5 * time.Millisecond
 	maxPause      = time.Second
 	stoppingPause = 100 * time.Millisecond
+	// The longest pause while the sidecar, which starts together with the runner, has not responded yet.
+	startPause = 50 * time.Millisecond
 	// An SDK server is briefly away when it starts, and between two runs.
 	quietOutage = 5 * time.Second
 	// An attempt gets no reply at all if it is made just as a node SDK server goes away.
@@ -38,6 +40,9 @@ func report(ctx context.Context, query string, awaited ...string) string {
 		order := post(ctx, query)
 		if name, _, _ := strings.Cut(order, "?"); slices.Contains(awaited, name) {
 			return order
+		}
+		if isSidecarStarting() {
+			pause = min(pause, startPause)
 		}
 		if !sleep(ctx, pause) {
 			return ""
@@ -82,6 +87,15 @@ var outage struct {
 	sync.Mutex
 	first, last time.Time
 	isLogged    bool
+	// Whether any report has ever had a response.
+	hasResponded bool
+}
+
+// isSidecarStarting is true until the first response, unless the first reports fail for longer than a start takes.
+func isSidecarStarting() bool {
+	outage.Lock()
+	defer outage.Unlock()
+	return !outage.hasResponded && time.Since(outage.first) < quietOutage
 }
 
 func sdkAddress() string {
@@ -95,6 +109,7 @@ func post(ctx context.Context, query string) string {
 	order, err := exchange(ctx, address, query)
 	outage.Lock()
 	defer outage.Unlock()
+	outage.hasResponded = outage.hasResponded || err == nil
 	if err == nil || ctx.Err() != nil {
 		outage.last = time.Time{}
 		return order

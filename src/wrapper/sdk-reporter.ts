@@ -8,6 +8,9 @@ import { systemClock } from "#runtime/clock.ts";
 /** Shorter than the smallest `health.periodSeconds`. */
 const HEALTH_PERIOD_MS = 900;
 const RETRY_MS = 250;
+/** A sidecar starts together with the wrapper. Until its first response, and for at most `START_MS`, calls are repeated sooner. */
+const START_RETRY_MS = 50;
+const START_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 3_000;
 /** How long the steps of a stop can delay the wrapper's exit. */
 const STEP_TIMEOUT_MS = 500;
@@ -43,6 +46,8 @@ export class SdkReporter {
   readonly #port = process.env.AGONES_SDK_HTTP_PORT || "9358";
   readonly #log: (message: string) => void;
   readonly #failing = new Set<string>();
+  readonly #created = systemClock.monotonic();
+  #hasResponded = false;
 
   constructor(log: (message: string) => void) {
     this.#log = log;
@@ -59,7 +64,7 @@ export class SdkReporter {
   /** A call whose response was lost may have worked. Repeating it would return an allocated server to the pool, so the state is read first. */
   async ready(signal: AbortSignal): Promise<void> {
     while (!(await this.#call("POST", "/ready", signal))) {
-      await systemClock.sleep(RETRY_MS, signal);
+      await this.#pause(signal);
       const server: ServerView = await this.#retry("GET", "/gameserver", signal);
       if (["RequestReady", "Ready", "Reserved", "Allocated"].includes(server.status?.state ?? "")) return;
     }
@@ -184,14 +189,20 @@ export class SdkReporter {
     for (;;) {
       const body = await this.#call(method, path, signal);
       if (body) return body;
-      await systemClock.sleep(RETRY_MS, signal);
+      await this.#pause(signal);
     }
+  }
+
+  #pause(signal: AbortSignal): Promise<void> {
+    const isStarting = !this.#hasResponded && systemClock.monotonic() - this.#created < START_MS;
+    return systemClock.sleep(isStarting ? START_RETRY_MS : RETRY_MS, signal);
   }
 
   /** Returns `undefined` on failure. */
   async #call(method: string, path: string, signal: AbortSignal, content?: object): Promise<object | undefined> {
     try {
       const response = await this.#send(method, path, signal, content);
+      this.#hasResponded = true;
       const body = await text(response);
       if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
       const result = JSON.parse(body || "{}");
