@@ -115,6 +115,11 @@ const LOOPS: readonly Row[] = [
     restartsSlowly: true,
   },
   { name: "a loop that only keeps its script alive", script: "./game &\nwhile :; do sleep 1; done" },
+  {
+    name: "a restart loop that resets the world",
+    // On a cluster, the first round of the next run must leave the events alone.
+    script: 'while true; do\n  [ -z "$round" ] || : >events\n  round=1\n  ./game\n  sleep 3\ndone',
+  },
   { name: "a restart loop with until", script: "until ./game --code=143; do ./note restored; sleep 1; done" },
 ];
 
@@ -153,6 +158,18 @@ const RECOVERIES: readonly Row[] = [
 ];
 
 const TRAPS: readonly Row[] = [
+  {
+    name: "a trap on EXIT that removes a PID file, and a slow save",
+    script: "trap 'rm -f game.pid' EXIT\n./game --save-ms=20000 &\necho $! >game.pid\nwait",
+    shell: "bash",
+    restartsSlowly: true,
+  },
+  {
+    name: "a trap on EXIT that uses a remote console",
+    script: "trap './rcon quit; wait' EXIT\n./game <&0 &\nwait",
+    shell: "bash",
+    events: ["quit", "saved"],
+  },
   { name: "a trap with one wait, and a slow save", ...FORWARDS_ONCE },
   {
     name: "tini, a trap with one wait, and a slow save",
