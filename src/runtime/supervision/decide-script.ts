@@ -17,6 +17,7 @@ const isStep = ({ name }: Command): boolean => !NO_STEPS.has(name);
 
 /** The script of `sh -c` has all of the shell's arguments, but only one of them holds commands. */
 function textOf({ script = "", args }: Member): string {
+  // In `sh -ec './game; ./upload' start`, the commands are the first word after the flags.
   const flag = script.startsWith(`${args[0]}\n`) ? args.findIndex((word) => /^-[a-z]*c/.test(word)) : -1;
   return flag < 0 ? script : (args.slice(flag).find((word) => !word.startsWith("-")) ?? "");
 }
@@ -32,6 +33,7 @@ function read(shell: Member, programs: readonly Program[]) {
 
 /** A loop over options or lines does not start the game again. */
 function hasLoop(shell: Member): boolean {
+  // `while getopts v flag; do` and `while IFS= read -r line; do` do not count.
   const script = shell.script?.replace(/while (?:IFS=\S* )?(?:getopts|read) /g, "");
   return ["while", "until"].some((each) => uses({ ...shell, script }, each));
 }
@@ -39,6 +41,7 @@ function hasLoop(shell: Member): boolean {
 /** The commands of the loop that begins at `start`, after its first keyword. */
 function loopAt(commands: readonly Command[], start: number): Command[] {
   let end = start + 1;
+  // In `while :; do for map in a b; do :; done; ./game; done`, only the second `done` ends the loop.
   for (let depth = 0; end < commands.length; end++) {
     depth += Number(commands[end]?.name === "do");
     if (commands[end]?.name === "done" && --depth === 0) break;
@@ -46,6 +49,7 @@ function loopAt(commands: readonly Command[], start: number): Command[] {
   return commands.slice(start + 1, end);
 }
 
+// `while sleep 1; do :; done` never ends, but `while :; do ./upload && break; done` can.
 const isEndless = (loop: readonly Command[]): boolean =>
   [":", "true", "false", "sleep"].includes(loop[0]?.name ?? "") &&
   !loop.some(({ name }) => ["break", "exit", "return"].includes(name));
@@ -57,24 +61,32 @@ const isEndless = (loop: readonly Command[]): boolean =>
  * - `Restart`: they may start the game again, or never end. So may a script that cannot be read.
  */
 export function loopsAfterGame(shell: Member, programs: readonly Program[]): "Nothing" | "Wait" | "Restart" {
+  // `./game; ./upload`
   if (shell.script !== undefined && !hasLoop(shell)) return "Nothing";
   const { commands, startsGame, game } = read(shell, programs);
+  // `until test -x game; do sleep 1; done; $COMMAND`, where no command is known to be the game's.
   if (game < 0) return "Restart";
   let depth = 0;
   const isInBraces = commands.map(({ name }) => {
     depth += Number(name === "{") - Number(name === "}");
     return depth > 0;
   });
+  // `function run { ./game; }` and `run() { ./game; }` both define `run`.
   const functions = commands.flatMap(({ name, args, next }) => (name === "function" ? args : next === "(" ? name : []));
+  // `./game`, `$SERVER`, or `run` after `run() { ./game; }`
   const mayStartGame = (each: Command): boolean =>
     startsGame(each) || isExpanded(each.name) || (isInBraces[game] === true && functions.includes(each.name));
   let result: "Nothing" | "Wait" = "Nothing";
   for (const [at, { name }] of commands.entries()) {
     const loop = name === "while" || name === "until" ? loopAt(commands, at) : [];
+    // `while getopts v flag; do :; done`
     if (loop.length === 0 || ["getopts", "read"].includes(loop[0]?.name ?? "")) continue;
-    // A function can be called at any time.
+    // `main() { until ./check; do sleep 1; done; ./game; }` counts as later, because a function can be called at any time.
+    // `until test -x game; do sleep 1; done; ./game` does not.
     const isLater = at > game || isInBraces[at] || isInBraces[game];
+    // `until ./game; do sleep 1; done`, or `./game; while true; do sleep 5; done`
     if (loop.some(mayStartGame) || (isLater && isEndless(loop))) return "Restart";
+    // `./game; until ./upload; do sleep 1; done`
     if (isLater) result = "Wait";
   }
   return result;
@@ -82,15 +94,21 @@ export function loopsAfterGame(shell: Member, programs: readonly Program[]): "No
 
 /** Whether a script can go on after its game without starting it again. A loop can be ended when it sleeps. */
 export const canFinish = (shell: Member, programs: readonly Program[]): boolean =>
+  // `while :; do ./game; ./upload; sleep 3; done` can be ended at its sleep, but `while :; do ./game; done` cannot.
   loopsAfterGame(shell, programs) !== "Restart" || (uses(shell, "while") && uses(shell, "sleep"));
 
 /** The position of the commands that run only if the command at `game` fails, or -1. */
 function failureBranch(commands: readonly Command[], game: number, hasPipefail: boolean): number {
   let last = game;
+  // The failure passes through `./game && ./upload`, and with pipefail through `./game | tee log`.
   while (commands[last]?.next === "&&" || (hasPipefail && commands[last]?.next === "|")) last++;
   const isNegated = commands[game - 1]?.name === "!";
+  // `if ! ./game; then ./restore; fi`
   if (isNegated) return commands[last + 1]?.name === "then" ? last + 1 : -1;
+  // `./game || ./restore`
   if (commands[last]?.next === "||") return last + 1;
+  // `./game; if [ $? -ne 0 ]; then ./restore; fi`, or `./game; [ $? != 0 ] && ./restore`.
+  // After `./game &`, the code is not the game's.
   const at = commands[last + 1]?.name === "if" ? last + 2 : last + 1;
   const { name = "", args = [], next } = commands[at] ?? {};
   const testsCode = TESTS.includes(name) && /^\$\? (?:-ne|-gt|!=) 0\b/.test(args.join(" "));
@@ -101,7 +119,10 @@ function failureBranch(commands: readonly Command[], game: number, hasPipefail: 
 export function recoversFrom(exitCode: number, shell: Member, programs: readonly Program[]): boolean {
   const { commands, game } = read(shell, programs);
   const start = game < 0 ? -1 : failureBranch(commands, game, shell.script?.includes("pipefail") === true);
+  // `./game || { [ $? = 143 ] || ./restore; }` names the code.
   if (start < 0 || commands.some(({ name, args }) => [name, ...args].includes(`${exitCode}`))) return false;
+  // `./game || ./restore` recovers, but `./game || true` does not.
+  // `./game || { echo Crashed; ./restore; }` recovers, but `./game || { echo Crashed; exit 1; }` does not.
   const isBlock = ["{", "(", "then"].includes(commands[start]?.name ?? "");
   const branch = commands.slice(start, isBlock ? undefined : start + 1);
   const first = branch.find((each) => isStep(each) || ["}", ")", "fi", "else", "elif", "exit"].includes(each.name));
@@ -111,8 +132,11 @@ export function recoversFrom(exitCode: number, shell: Member, programs: readonly
 /** Whether a step follows the game's command, or the first pause or end of a loop after that. */
 export function hasStepsAfter(point: "Game" | "Pause", shell: Member, programs: readonly Program[]): boolean {
   const { commands, game } = read(shell, programs);
+  // In `nice $COMMAND; ./upload`, the first step stands for the game.
   let last = game < 0 ? commands.findIndex(isStep) : game;
+  // In `./game | tee log`, the logger is no step after the game.
   while (commands[last]?.next === "|") last++;
+  // In `while :; do ./game; sleep 3; ./upload; done`, the upload follows the pause.
   if (point === "Pause")
     last = commands.findIndex(({ name }, at) => at > last && ["sleep", "wait", "done"].includes(name));
   return shell.script === undefined || (last >= 0 && commands.slice(last + 1).some(isStep));
