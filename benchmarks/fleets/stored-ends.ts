@@ -1,4 +1,4 @@
-/** Entries and pages of the match history, with names of a usual length. */
+/** Entries and pages of the match history, with names of a usual length and every time. */
 import { randomUUID } from "node:crypto";
 import { MATCHHISTORIES, type StoredEnd } from "#api/endings/history.ts";
 import { FULL_PAGE } from "#controllers/endings/history-pages.ts";
@@ -7,7 +7,9 @@ import type { Client } from "#kube/client.ts";
 export function storedEnd(): StoredEnd {
   const [time, server] = [new Date().toISOString(), `battle-royale-x7k2p-${randomUUID().slice(0, 5)}`];
   const names = { matchUid: `${randomUUID()}/1234567890`, server, fleet: "battle-royale", match: randomUUID() };
-  return { ...names, revision: 12, startedAt: time, endedAt: time, cause: "Completed", stop: "Clean" };
+  const times = { waitMs: 9700, loadMs: 8100, confirmMs: 8400, traceId: randomUUID().replaceAll("-", "") };
+  const end = { endedAt: time, cause: "Completed", stop: "Clean", stoppedAt: time.replace(/\.\d+/, "") };
+  return { ...names, revision: 12, startedAt: time, times, ...end };
 }
 
 export async function fillHistory(client: Pick<Client, "create">, ends: number): Promise<void> {

@@ -332,16 +332,17 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	}
 }
 
-// header lets the allocator count the call once, and only when it has ended.
+// header lets the allocator time the whole call, and count it once, when it has ended.
 func (c *call) header(wait time.Duration) string {
-	header := digest(c.identity)
+	ageMs := max(0, c.timeout-c.remaining()).Milliseconds()
+	header := fmt.Sprintf("%s;age=%d", digest(c.identity), ageMs)
 	if c.isMatch && c.confirms != "" {
 		header += ";server=" + c.confirms
 	} else if c.isMatch {
 		header += fmt.Sprintf(";nonce=%x", c.nonce)
 	}
 	if c.isMatch && len(c.unknown) > 0 {
-		header += fmt.Sprintf(";retry=%d", (c.timeout-c.remaining()).Milliseconds()+1)
+		header += fmt.Sprintf(";retry=%d", ageMs+1)
 	}
 	if c.hasNextCluster {
 		return header + ";next=url"

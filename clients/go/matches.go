@@ -53,6 +53,23 @@ type Match struct {
 	StopExitCode int
 	// EndedAtExact is false if EndedAt is only when the end was noticed.
 	EndedAtExact bool
+	Times        MatchTimes
+	// StoppedAt is when the game exited. It is zero if that is not known.
+	StoppedAt time.Time
+}
+
+// MatchTimes says how long a match took to start. A nil field is not known.
+type MatchTimes struct {
+	// WaitMs runs from the start of the call to the allocation, which is StartedAt.
+	WaitMs *int `json:"waitMs,omitempty"`
+	// WaitInexact says that the call may have begun earlier.
+	WaitInexact bool `json:"waitInexact,omitempty"`
+	// LoadMs runs from the allocation until the game had loaded.
+	LoadMs *int `json:"loadMs,omitempty"`
+	// ConfirmMs runs from the allocation to the confirmation.
+	ConfirmMs *int `json:"confirmMs,omitempty"`
+	// TraceID is the W3C trace ID of the call, if it had one.
+	TraceID string `json:"traceId,omitempty"`
 }
 
 // MatchList is a list of a match's server.
@@ -191,6 +208,7 @@ func (b *responseBody) toMatch(namespace, endpoint string) *Match {
 	}
 	m.Outcome, m.EndCause, m.MatchIDLabels = b.Outcome, cmp.Or(b.EndCause, b.EndReason), b.MatchIDLabels
 	m.StopResult, m.StopFailure, m.StopExitCode, m.EndedAtExact = b.StopResult, b.StopFailure, b.StopExitCode, b.EndedAtExact
+	m.Times, m.StoppedAt = b.Times, parseTime(b.StoppedAt)
 	for name, list := range b.Lists {
 		m.Lists[name] = MatchList{list.Values, list.Count, a.Lists[name].Capacity}
 	}

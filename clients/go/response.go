@@ -88,6 +88,8 @@ type responseBody struct {
 	StopResult                             StopResult
 	StopExitCode                           int
 	EndedAtExact                           bool
+	Times                                  MatchTimes
+	StoppedAt                              string
 	// check is set for the response to a check, whose field "ended" is a list.
 	check *checkBody
 

@@ -31,7 +31,7 @@ export function matchesView(context: ViewContext): MatchesView {
   const { unchecked } = cache.ends.matches;
   return {
     type: "matches",
-    matches: paginate(rows, page),
+    matches: paginate(sorted(rows, query.sort), page),
     running: rows.length - ended.length,
     totals: totalsOf(ended, selected.length > 0 || !!history.missing),
     hours: hoursOf(all, fleet, history.missing ? [{ to: Infinity }] : gaps, now),
@@ -55,6 +55,12 @@ export function findMatches({ cache, query, now }: ViewContext, ended: readonly 
     .concat(phase === "Running" ? [] : ended.filter(isWanted))
     .filter(({ row }) => !fleet || row.fleet === fleet);
   return search.filter(entries, ({ index }) => index).map(({ row }) => row);
+}
+
+/** The longest time comes first, and matches without one come last. */
+function sorted(rows: readonly MatchRow[], sort: string): readonly MatchRow[] {
+  const field = sort === "wait" ? "waitMs" : sort === "load" ? "loadMs" : undefined;
+  return field ? rows.toSorted((a, b) => (b.times?.[field] ?? -1) - (a.times?.[field] ?? -1)) : rows;
 }
 
 const periodOf = ({ hour, sinceMs }: ViewQuery, now: number): Period =>

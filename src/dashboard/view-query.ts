@@ -43,7 +43,7 @@ export interface ViewQuery {
   readonly sinceMs: number | undefined;
   /** Selects those that ended in the hour that starts at this time. */
   readonly hour: number | undefined;
-  /** `memory` or `cpu`. Servers are otherwise sorted by name. */
+  /** For servers, `memory` or `cpu`. For matches, `wait` or `load`. */
   readonly sort: string;
   /** The UID of the running match, or of the ended server, whose parameters are shown with their values. */
   readonly reveal?: string;
@@ -108,7 +108,7 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     outcome: choice("outcome", OUTCOMES),
     sinceMs: number("hours", HOUR_MS),
     hour: number("hour", 1),
-    sort: choice("sort", ["memory", "cpu"]),
+    sort: choice("sort", ["memory", "cpu", "wait", "load"]),
     reveal: text("reveal"),
     page: Number.parseInt(text("page"), 10) || 1,
   };

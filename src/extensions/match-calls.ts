@@ -1,6 +1,7 @@
 /** The match service on the aggregated API. Each call is a subresource, so that RBAC can grant it alone. */
 import { toJson } from "@bufbuild/protobuf";
-import { arrivingNow, type Caller, newCall } from "#allocation/call.ts";
+import { arrivingNow, type Caller, newCall, type Timing } from "#allocation/call.ts";
+import { callContextOf } from "#allocation/call-context.ts";
 import { failureOf } from "#allocation/failure.ts";
 import { type Method, outputOf, type ServeMatches } from "#allocation/matches/service.ts";
 import { requestFromJson } from "#allocation/matches/validate.ts";
@@ -20,7 +21,8 @@ interface MatchCallOptions {
 }
 
 /** API Priority and Fairness always exempts the group `system:masters`. */
-export const callerOf = ({ user }: ApiRequest): Caller => ({
+export const callerOf = ({ user, headers }: ApiRequest, { arrived }: Timing): Caller => ({
+  ...callContextOf(headers, arrived),
   viaApiServer: true,
   holdsApiSlot: !user.groups.includes("system:masters"),
 });
@@ -48,7 +50,7 @@ async function respond(
   const source = {
     timing,
     signal: endsEarly ? AbortSignal.any([signal, waitsEnd]) : signal,
-    caller: callerOf(request),
+    caller: callerOf(request, timing),
   };
   const call = { ...newCall({}, source, clock), callerName: `user:${user.username}` };
   try {

@@ -6,7 +6,7 @@ import { INCLUDE_REASON } from "#api/allocation/error-info.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type ClusterExplanation, describeCluster } from "#api/allocation/placement.ts";
-import { GAMESERVERALLOCATIONS, type MatchCallName } from "#api/allocation/resources.ts";
+import { FIRST_REQUEST, GAMESERVERALLOCATIONS, type MatchCallName } from "#api/allocation/resources.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";
@@ -168,6 +168,7 @@ export async function allocate(
     path: pathOf(GAMESERVERALLOCATIONS, namespace),
     // A misspelled selector would otherwise match any server.
     query: { fieldValidation: "Strict", [INCLUDE_REASON]: "true" },
+    headers: FIRST_REQUEST,
     timeoutMs: RESPONSE_TIMEOUT_MS,
     signal,
     body: {

@@ -35,11 +35,17 @@ export async function expectThreeEnds(start: Start, fleet: string): Promise<void
   const { matches, totals } = await endedIn(start, fleet);
   expect(matches).toMatchObject(ENDS.map((end) => ({ ...end, revision: 1, durationSeconds: expect.any(Number) })));
   expect(totals).toMatchObject({ matches: 3, atLeast: true, outcomes: { Completed: 2, Failed: 1 } });
-  for (const { matchId, gameServerName, matchUid, outcome, endCause, stopResult } of matches) {
+  expect(totals.wait).toMatchObject({ matches: 3, atLeast: false });
+  for (const { matchId, gameServerName, matchUid, outcome, endCause, stopResult, times } of matches) {
     const named = ["--server", gameServerName, "--uid", matchUid];
     await soon(async () =>
-      expect(await json(start, "match", "get", ...named)).toMatchObject({ outcome, endCause, stopResult }),
+      expect(await json(start, "match", "get", ...named)).toMatchObject({ outcome, endCause, stopResult, times }),
     );
-    expect(await json(start, "why", "--match-id", matchId)).toMatchObject({ matchUid, outcome, stopResult });
+    const why = await json(start, "why", "--match-id", matchId);
+    expect(why).toMatchObject({ matchUid, outcome, stopResult, times });
+    const stepsOf = ({ timeline }: { timeline: { step?: string }[] }) => timeline.filter(({ step }) => step);
+    const steps = ["Requested", "Allocated", "Ended", ...(stopResult === "Clean" ? ["Stopped"] : [])];
+    expect(stepsOf(why)).toMatchObject(steps.map((step) => ({ step })));
+    await soon(async () => expect(stepsOf(await json(start, "why", gameServerName))).toEqual(stepsOf(why)));
   }
 }

@@ -20,7 +20,7 @@ const VARIABLE: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "TIME"],
   [/\bserver-[0-9a-f]{40}/g, "KEY_RECORD"],
   [/\buid-\d+(\/\d+)?/g, "UID"],
-  [/("stadion\.dev\/allocation-(?:writes|attempts)":)"[^"]*"/g, '$1"MARKS"'],
+  [/("stadion\.dev\/(?:allocation-writes|allocation-attempts|match-times)":)"[^"]*"/g, '$1"MARKS"'],
   [/; cluster \\"eu\\" is down(?:\\.|[^"\\])*/g, ""],
   [/type\.googleapis\.com\//g, ""],
 ];
@@ -33,7 +33,7 @@ const GROUPS: Readonly<Record<string, RegExp>> = {
   STATUS: /^(apiVersion="v1"|kind="Status"|metadata=\{\}|status="Failure")/,
   SERVER:
     /^(status\.)?(address|addresses|counters|gameServerName|nodeName|ports|lists\.players\.capacity|metadata\.(labels|annotations)\.agones[^=]*)=/,
-  WRITE_MARK: /allocation-writes=/,
+  WRITE_MARK: /(allocation-writes|match-times)=/,
   KEY_MARKS: /(allocation-attempts|match-id)=/,
 };
 

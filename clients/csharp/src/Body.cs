@@ -45,6 +45,8 @@ internal sealed record Body
     public string? StopFailure { get; init; }
     public int StopExitCode { get; init; }
     public bool EndedAtExact { get; init; }
+    public MatchTimes? Times { get; init; }
+    public string? StoppedAt { get; init; }
 
     public Body[]? Matches { get; init; }
     public string? NextPageToken { get; init; }
@@ -98,6 +100,8 @@ internal sealed record Body
         StopFailure = StopFailure ?? "",
         StopExitCode = StopExitCode,
         EndedAtExact = EndedAtExact,
+        Times = Times ?? new(),
+        StoppedAt = Time(StoppedAt),
     };
 
     private T To<T>(string endpoint) where T : MatchServer, new() => new()

@@ -276,9 +276,10 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     /// <summary>Lets the allocator count the call once, and only when it has ended.</summary>
     private string CallHeader(int waitSeconds)
     {
-        var id = Plan.Digest(plan.Identity);
+        var ageMs = (long)Math.Max(0, context.TimeoutMs - RemainingMs);
+        var id = $"{Plan.Digest(plan.Identity)};age={ageMs}";
         if (plan.IsMatch) id += plan.Confirms is null ? $";nonce={nonce:x}" : $";server={plan.Confirms}";
-        if (plan.IsMatch && unknown.Count > 0) id += $";retry={(long)(context.TimeoutMs - RemainingMs) + 1}";
+        if (plan.IsMatch && unknown.Count > 0) id += $";retry={ageMs + 1}";
         if (hasNextCluster) return $"{id};next=url";
         var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - plan.LoadMs - 1000);
         return id + (waitsLater ? ";next=wait" : "") + (wasOverloaded ? ";after=overload" : "");

@@ -105,6 +105,30 @@ public sealed record MatchInfo : MatchServer
 
     /// <summary>If false, EndedAt is only when the end was noticed.</summary>
     public bool EndedAtExact { get; init; }
+
+    public MatchTimes Times { get; init; } = new();
+
+    /// <summary>When the game exited. Null if that is not known.</summary>
+    public DateTimeOffset? StoppedAt { get; init; }
+}
+
+/// <summary>How long a match took to start. A field that is null is not known.</summary>
+public sealed record MatchTimes
+{
+    /// <summary>From the start of the call to the allocation, which is StartedAt.</summary>
+    public int? WaitMs { get; init; }
+
+    /// <summary>If true, the call may have begun earlier.</summary>
+    public bool WaitInexact { get; init; }
+
+    /// <summary>From the allocation until the game had loaded.</summary>
+    public int? LoadMs { get; init; }
+
+    /// <summary>From the allocation to the confirmation.</summary>
+    public int? ConfirmMs { get; init; }
+
+    /// <summary>The W3C trace ID of the call.</summary>
+    public string? TraceId { get; init; }
 }
 
 public sealed record ServerAddress(string Type, string Address);

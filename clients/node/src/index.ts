@@ -24,6 +24,7 @@ export type {
   MatchName,
   MatchPage,
   MatchPageRequest,
+  MatchTimes,
   OpenMatches,
   Outcome,
   Seats,

@@ -64,6 +64,8 @@ export function toMatch(body: Body, namespace: string, endpoint: string): Match 
     stopFailure: body.stopFailure ?? "",
     stopExitCode: body.stopExitCode ?? 0,
     endedAtExact: body.endedAtExact ?? false,
+    times: body.times ?? {},
+    stoppedAt: body.stoppedAt ?? "",
   };
 }
 

@@ -229,6 +229,23 @@ export interface Match extends Server {
   readonly stopExitCode?: number;
   /** If false, `endedAt` is only when the end was noticed. */
   readonly endedAtExact?: boolean;
+  readonly times?: MatchTimes;
+  /** When the game exited. Empty if that is not known. */
+  readonly stoppedAt?: string;
+}
+
+/** How long a match took to start. A missing field is not known. */
+export interface MatchTimes {
+  /** From the start of the call to the allocation, which is `startedAt`. */
+  readonly waitMs?: number;
+  /** If true, the call may have begun earlier. */
+  readonly waitInexact?: boolean;
+  /** From the allocation until the game had loaded. */
+  readonly loadMs?: number;
+  /** From the allocation to the confirmation. */
+  readonly confirmMs?: number;
+  /** The W3C trace ID of the call. */
+  readonly traceId?: string;
 }
 
 /** `None` means that the game called `Ready()`, or that the match failed. */

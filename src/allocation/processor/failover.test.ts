@@ -375,8 +375,13 @@ describe("a leader that dies", () => {
     leader.link.cut();
     await wait(500);
     const [first, second] = [leader.calls[0], standby.calls[0]] as [Call, Call];
-    expect(first.caller).toEqual({ ...caller, hint: given });
-    expect(second.caller).toEqual({ ...caller, hint: { ...given, retryMs: 700 + second.arrived - first.arrived } });
+    const began = { beganAt: first.caller.beganAt, isBeginningExact: false };
+    expect(first.caller).toEqual({ ...caller, ...began, hint: given });
+    expect(second.caller).toEqual({
+      ...caller,
+      ...began,
+      hint: { ...given, retryMs: 700 + second.arrived - first.arrived },
+    });
     expect(second.deadline.at).toBe(first.deadline.at);
     expect(second.waitUntil.at - first.waitUntil.at).toSatisfy((ms: number) => ms >= 0 && ms < 1000);
   });

@@ -71,7 +71,8 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
     name: "agones_gameserver_allocations_duration_seconds",
     help: "Duration of allocation requests, including waiting, retries and remote calls. Dry runs and confirmations are left out",
     labelNames,
-    buckets: [0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2, 3],
+    // Agones' dashboards name its buckets, which end at 3. The others cover `MAX_WAIT_SECONDS`, and the write after it.
+    buckets: [0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2, 3, 5, 10, 15, 20, 30, 45, 60],
     registers,
   });
   for (const status of ["UnAllocated", "Contention", "error", NONE]) duration.zero(defaultLabels(NONE, status));

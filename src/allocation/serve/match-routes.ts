@@ -49,7 +49,7 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
     const waits = method === "awaitLoad" || method === "joinMatch";
     using token = waits ? access.whileValid(identity, request.namespace) : undefined;
     const signal = waits ? AbortSignal.any([left, waitsEnd, token?.signal ?? []].flat()) : left;
-    const source = { timing: arrival, signal, caller: permitted };
+    const source = { timing: arrival, signal, caller: { ...permitted, ...arrival.context } };
     const reply = serve(method, request, {
       ...newCall({}, source, clock),
       callerName: identity.caller.name,

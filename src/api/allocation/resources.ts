@@ -38,3 +38,6 @@ export function matchCallAt(path: string): { readonly namespace: string; readonl
   const method = MATCH_CALLS.find((each) => each.toLowerCase() === name);
   return namespace && method && path === matchCallPath(namespace, method) ? { namespace, method } : undefined;
 }
+
+/** The headers of a request that begins its call, which make its wait exact. */
+export const FIRST_REQUEST = { "stadion-call": ";age=0" } as const;

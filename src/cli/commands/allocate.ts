@@ -9,7 +9,7 @@ import {
   RESPONSE_TIMEOUT_MS,
 } from "#api/allocation/limits.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
-import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
+import { FIRST_REQUEST, GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { PLUGIN_NOT_RUN } from "#api/allocation/wasm.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
@@ -187,6 +187,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
     path: pathOf(GAMESERVERALLOCATIONS, namespace),
     // A misspelt selector would take a server of any fleet.
     query: { fieldValidation: "Strict", dryRun: options.dryRun ? "All" : undefined, [INCLUDE_REASON]: "true" },
+    headers: FIRST_REQUEST,
     timeoutMs: RESPONSE_TIMEOUT_MS,
     signal: session.interrupted,
     body: { ...flagged, metadata: { ...request.metadata, namespace } } as unknown as JsonObject,

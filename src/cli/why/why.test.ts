@@ -53,7 +53,15 @@ async function open() {
 }
 
 test("the command for a match's log keeps the spaces of its ID", { tags: "main" }, () => {
-  const match = { kind: "Match", name: "a  b", matchId: "a  b", namespace: "default", summary: "", otherFailures: [] };
+  const match = {
+    kind: "Match",
+    name: "a  b",
+    matchId: "a  b",
+    namespace: "default",
+    summary: "",
+    otherFailures: [],
+    timeline: [],
+  };
   expect(formatExplanation(match as unknown as MatchExplanation, "stadion")).toContain("logs --match-id 'a  b'");
 });
 

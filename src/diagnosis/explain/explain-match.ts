@@ -14,11 +14,13 @@ import { explainHiddenEnd } from "./hidden-end.ts";
 import { keptFilesOfMatch } from "./kept-files.ts";
 import { explainedBy } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
+import { type TimelineEntry, timelineOfMatch } from "./timeline.ts";
 import { serverEvents, warningsOfMatch } from "./warnings.ts";
 
 export interface MatchExplanation extends Explanation, FoundMatch {
   readonly kind: "Match";
   readonly nodeName?: string | undefined;
+  readonly timeline: readonly TimelineEntry[];
   /** Whether `stadion logs --match-id` can print its log, and otherwise why not. */
   readonly hasLog: boolean;
   readonly logProblem?: string;
@@ -44,6 +46,7 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     ...match,
     run: match.run ?? (host?.spec.reuse && runOf(host)),
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
+    timeline: timelineOfMatch(match),
     wrapperVerdict,
     ...remedy,
     replaced: host && describeReplaced([host]),

@@ -15,7 +15,6 @@ import type { AgentEndedPod } from "#local/agent.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
-import { readMatch } from "#rules/match/read.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
 import type { MatchEnd } from "../ends/decide-match-end.ts";
 import { describeCause, knownReason } from "../ends/describe-end.ts";
@@ -28,13 +27,9 @@ import { type KeptFiles, keptFilesOf } from "./kept-files.ts";
 import { describeLaunch } from "./launch.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
 import { type Remedy, serverRemedy } from "./remedy.ts";
+import { matchOn, type TimelineEntry, timelineOfServer } from "./timeline.ts";
 import { allSeatsExpired, UNPLAYED } from "./unplayed.ts";
 import { type Warnings, warningsIn } from "./warnings.ts";
-
-export interface TimelineEntry {
-  readonly time: string;
-  readonly message: string;
-}
 
 export interface Explanation extends Remedy, Warnings {
   readonly name: string;
@@ -53,6 +48,8 @@ export interface ServerExplanation extends Explanation {
   /** Absent if only its record is left, which has the labels that were not in its template. */
   readonly labels?: Labels | undefined;
   readonly timeline: readonly TimelineEntry[];
+  /** Of the call that started its running or last match. */
+  readonly traceId?: string | undefined;
   readonly ending?: Ending | undefined;
   /** These stand in for `ending` if there is no record. */
   readonly reason?: EndReason | undefined;
@@ -93,20 +90,23 @@ export async function explainServer(
 
   const mayHaveLog = server ? hasEnded(server) : !current && log !== undefined && log === logs[0];
   const tail = mayHaveLog ? await source.tail(namespace, name, server?.spec.container) : undefined;
+  const inMatch = ending ? ending.inMatch : log?.kind === "match" || log?.kind === "failedMatch";
+  const match =
+    (inMatch ? await lastMatchEnd(source, { namespace, name, uid }, ending) : undefined) ??
+    (ending || server ? undefined : await unloggedEnd(source, { namespace, uid }, events));
   const known = {
     kind: "GameServer",
     name,
     namespace,
     state: server?.status?.state,
     labels: server?.metadata.labels ?? log?.labels,
-    timeline: timelineOf(server, ending, events),
+    timeline: timelineOfServer(server, ending, events, match),
+    traceId: (match?.times ?? matchOn(server)?.times)?.traceId,
     output: ending?.output ?? (tail || undefined),
     files: await keptFilesOf(source, uid),
     ...warningsIn(events),
     hasLog: tail !== undefined,
   } as const;
-  const inMatch = ending ? ending.inMatch : log?.kind === "match" || log?.kind === "failedMatch";
-  const match = inMatch ? await lastMatchEnd(source, { namespace, name, uid }, ending) : undefined;
   if (ending)
     return {
       ...known,
@@ -116,12 +116,11 @@ export async function explainServer(
       match,
     };
   if (!server) {
-    const last = match ?? (await unloggedEnd(source, { namespace, uid }, events));
-    const unrecorded = describeUnrecorded(events, log, last);
+    const unrecorded = describeUnrecorded(events, log, match);
     return {
       ...known,
       ...unrecorded,
-      match: last,
+      match,
       ...explainLimit({ ...unrecorded, ...failedStopIn(events) }, log?.wrapperVerdict ?? verdictOfServer(events)),
     };
   }
@@ -132,25 +131,6 @@ export async function explainServer(
     ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector }))
     : [];
   return { ...known, ...describeServer(server, pod), replaced: describeReplaced([server]) };
-}
-
-function timelineOf(
-  server: GameServer | undefined,
-  ending: Ending | undefined,
-  events: readonly Event[],
-): TimelineEntry[] {
-  const fromEvents = events.flatMap(({ lastTimestamp, reason, message }) =>
-    entry(lastTimestamp, `${reason}: ${message}`),
-  );
-  const started = server?.status?.state === "Allocated" && readMatch(server).startedAt;
-  return [
-    ...entry(server?.metadata.creationTimestamp ?? ending?.createdAt, "Created"),
-    // Events have whole seconds, so the order of the lifecycle decides within one.
-    ...fromEvents.filter(({ message }) => !ENDING_EVENT.test(message)),
-    ...entry(started ? new Date(started).toISOString() : ending?.matchStartedAt, "Match started"),
-    ...fromEvents.filter(({ message }) => ENDING_EVENT.test(message)),
-    ...entry(ending?.endedAt, `Ended: ${ending?.reason}`),
-  ].sort((a, b) => Math.floor(Date.parse(a.time) / 1000) - Math.floor(Date.parse(b.time) / 1000));
 }
 
 /** The time of its last allocation keeps an earlier match from standing in for one that the history lacks. */
@@ -201,8 +181,6 @@ function wasInMatch(events: readonly Event[]): boolean {
   return allocatedAt > 0 && allocatedAt >= lastTimeOf(events, "Ready");
 }
 
-const ENDING_EVENT = /^(Unhealthy|Error|Shutdown):/;
-
 /** `kubectl get gameserverrecords` shows the name of the record, which is the server's with a suffix. */
 async function explainRecord(source: Source, namespace: string, name: string): Promise<ServerExplanation | undefined> {
   const [, server, suffix] = /^(.+)-([0-9a-f]{8})$/.exec(name) ?? [];
@@ -234,5 +212,3 @@ export function describeDrain(server: GameServer): string {
   const deadline = warning?.deadline ? ` by ${new Date(warning.deadline).toISOString()}` : "";
   return warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
 }
-
-const entry = (time: string | null | undefined, message: string): TimelineEntry[] => (time ? [{ time, message }] : []);

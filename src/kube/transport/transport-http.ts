@@ -62,6 +62,7 @@ export function httpTransport(options: HttpTransportOptions): HttpTransport {
         path: `${prefix}${request.path}${queryText(request.query)}`,
         headers: {
           ...headers,
+          ...request.headers,
           ...(bearer !== undefined && { authorization: `Bearer ${bearer}` }),
           ...(request.accept !== undefined && { accept: request.accept }),
           ...(encoded !== undefined && { "content-type": request.contentType ?? "application/json" }),

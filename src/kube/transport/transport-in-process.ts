@@ -46,7 +46,7 @@ export function inProcessTransport(handler: ApiHandler, user: UserInfo): Transpo
 
 async function call(
   handler: ApiHandler,
-  { method, path, query = {}, contentType, body }: TransportRequest,
+  { method, path, query = {}, headers, contentType, body }: TransportRequest,
   accept: string,
   user: UserInfo,
   signal: AbortSignal,
@@ -58,7 +58,7 @@ async function call(
       method,
       path,
       query: search,
-      headers: { accept, ...(body !== undefined && { "content-type": contentType ?? "application/json" }) },
+      headers: { ...headers, accept, ...(body !== undefined && { "content-type": contentType ?? "application/json" }) },
       ...(body !== undefined && { body: wireValue(body) }),
       user,
       signal,

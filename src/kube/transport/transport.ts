@@ -11,6 +11,8 @@ export interface TransportRequest {
   readonly contentType?: string;
   /** The response media type, if not plain JSON; for example a Table. */
   readonly accept?: string;
+  /** Further headers, by their names in lower case. */
+  readonly headers?: Readonly<Record<string, string>>;
   readonly body?: JsonValue;
   /** Replaces the usual serialization of the body in HTTP transports. */
   readonly encode?: (body: JsonValue) => string;

@@ -1,17 +1,17 @@
 /** The headers that name a client, and that let the allocator count its requests as one call. */
 import { expect } from "vitest";
 import { arenaServer, Cluster, POLL } from "../clusters.ts";
-import type { FaultProxy } from "../fault-proxy.ts";
+import { type FaultProxy, success } from "../fault-proxy.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const OVERLOADED = { status: 429, body: "rate limit" };
 const BUSY = arenaServer("busy", { state: "Allocated" });
 
-/** The parameters of each request's header. They must all have the same ID. */
+/** The parameters of each request's header, apart from its age. They must all have the same ID. */
 function parameters(...endpoints: readonly FaultProxy[]): string[] {
   const headers = endpoints.flatMap(({ posts }) => posts.map(({ call }) => call.split(";")));
   expect([...new Set(headers.map(([id]) => id))]).toEqual([expect.stringMatching(/^\w+$/)]);
-  return headers.map(([, ...rest]) => rest.join(";"));
+  return headers.map(([, ...rest]) => rest.filter((each) => !each.startsWith("age=")).join(";"));
 }
 
 export const CALLS: Scenarios = {
@@ -22,6 +22,30 @@ export const CALLS: Scenarios = {
     // Every other client of the Python driver blocks, and sends its requests with other code.
     await (await open({ url: endpoint.url })).listMatchesPage();
     expect([...endpoint.userAgents]).toEqual([expect.stringMatching(/\w/)]);
+  },
+
+  "a match's wait covers the retries of its call, and getMatch has its times": async (open) => {
+    const endpoint = await (await Cluster.open("a")).endpoint();
+    endpoint.faults.push({ ...OVERLOADED, headers: { "retry-after": "1" } });
+    const client = await open({ url: endpoint.url });
+    const began = performance.now();
+    const stored = await client.allocate({ matchId: "m", claimTimeoutSeconds: 60 });
+    const tookMs = performance.now() - began;
+    const [first, second] = endpoint.posts;
+    await client.confirm(stored);
+    const { times } = await client.getMatch(stored);
+    expect(times?.waitMs).toBeGreaterThan((second?.at ?? NaN) - (first?.at ?? NaN) - 500);
+    expect(times?.waitMs).toBeGreaterThan(400);
+    expect(times?.waitMs).toBeLessThanOrEqual(tookMs + 1);
+    expect(times?.confirmMs).toBeGreaterThanOrEqual(0);
+    expect([times?.waitInexact ?? false, times?.loadMs ?? undefined]).toEqual([false, undefined]);
+
+    const all = { waitMs: 9700, waitInexact: true, loadMs: 0, confirmMs: 8200, traceId: "4bf92f35" };
+    endpoint.faults.push(success({ state: "Ended", times: all, stoppedAt: "2030-05-01T08:00:00Z" }));
+    expect(await client.getMatch(stored)).toMatchObject({
+      times: all,
+      stoppedAt: expect.stringMatching(/^2030-05-01T08:00:00/),
+    });
   },
 
   "a request says that another cluster follows, and a retry that it follows overload": async (open) => {

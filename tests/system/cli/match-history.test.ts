@@ -57,20 +57,23 @@ test("ends outlive a restart, a rollback and a restore, until the history is tur
   );
 }, 120_000);
 
-test("the stored sample is listed whole", async () => {
+test("the stored samples are listed whole", async () => {
   const { cluster, start } = open();
   await cluster.start("--no-quick-start");
-  const sample = readFileSync(join(import.meta.dirname, "../stored-data/match-history.json"), "utf8");
   // The history deletes pages after 30 days.
   const day = new Date(Date.now() - 86_400_000).toISOString().slice(0, 10);
-  await cluster.stadion("apply -f -", { input: sample.replaceAll("2027-01-08", day) });
+  const apply = (file: string) => {
+    const sample = readFileSync(join(import.meta.dirname, "../stored-data", file), "utf8");
+    return cluster.stadion("apply -f -", { input: sample.replaceAll("2027-01-08", day) });
+  };
+  await apply("match-history.json");
   const list = (...flags: string[]) => start(["match", "list", "--ended", "--since", "900000h", ...flags]).ended;
   const { out, err } = await list();
   expect(
     out
       .split("\n")
       .slice(1, 4)
-      .map((line) => line.split(/ {2,}/)),
+      .map((line) => line.split(/ {2,}/).toSpliced(4, 2)),
   ).toEqual([
     ["duel-1", "arena-x7k2p-4fq9d", "3", `${day}T02:14:07Z`, "14m2s", "Completed", "Completed", "Failed: Crashed"],
     ["duel-2", "arena-x7k2p-m2w8s", "3", `${day}T03:40:51Z`, "6m40s", "Failed", "Crashed", "None"],
@@ -80,6 +83,27 @@ test("the stored sample is listed whole", async () => {
   expect(err).toContain(`${day}T04:00:00`);
   expect(JSON.parse((await list("--outcome", "Failed", "-o", "json")).out).matches).toMatchObject([
     { matchId: "duel-2", fleet: "arena", endReason: "Unhealthy", endedAtExact: false },
+  ]);
+  expect(out).not.toContain("median");
+
+  await apply("match-history-times.json");
+  const later = (await list()).out;
+  expect(later).toMatch(/^duel-1 .*Z +<none> +<none> +14m2s/m);
+  expect(later).toMatch(/^duel-3 .*Z +9\.7s +8\.1s +12m30s/m);
+  expect(later).toMatch(/^duel-4 .*Z +0\.0s\+ +<none> +9m59s/m);
+  expect(JSON.parse((await list("-o", "json")).out).totals).toMatchObject({
+    wait: { matches: 2, medianMs: 40, p95Ms: 9700, atLeast: true },
+    load: { matches: 1, medianMs: 8100, p95Ms: 8100, atLeast: false },
+  });
+  const why = JSON.parse((await start(["why", "--match-id", "duel-3", "-o", "json"]).ended).out);
+  expect(why.times.traceId).toBe("4bf92f3577b34da6a3ce929d0e0e4736");
+  expect(why.timeline.map(({ step, time }: Record<string, string>) => `${step} ${time?.slice(11)}`)).toEqual([
+    "Requested 04:41:00.000Z",
+    "Allocated 04:41:09.700Z",
+    "Loaded 04:41:17.800Z",
+    "Confirmed 04:41:18.100Z",
+    "Ended 04:53:39.700Z",
+    "Stopped 04:53:42.000Z",
   ]);
   expect(await start(["match", "list", "--outcome", "Failed"]).ended).toMatchObject({ code: 2, out: "" });
 });

@@ -32,7 +32,7 @@ from .model import (
     Seats,
     Selector,
 )
-from .results import Allocation, EndResult, Match, MatchList, MatchPage, Outcome, StopResult
+from .results import Allocation, EndResult, Match, MatchList, MatchPage, MatchTimes, Outcome, StopResult
 
 __all__ = [
     "Address",
@@ -58,6 +58,7 @@ __all__ = [
     "MatchName",
     "MatchNotFoundError",
     "MatchPage",
+    "MatchTimes",
     "NoServerError",
     "NotAuthorizedError",
     "Outcome",

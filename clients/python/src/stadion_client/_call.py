@@ -351,12 +351,13 @@ class Call:
         return response.to_error(endpoint.url)
 
     def _header(self, wait: int) -> str:
-        """Lets the allocator count the call once, and only when it has ended."""
-        call = digest(self._plan.identity)
+        """Lets the allocator time the whole call, and count it once, when it has ended."""
+        age_ms = max(0, (self._timeout - self._remaining) * 1000)
+        call = f"{digest(self._plan.identity)};age={math.floor(age_ms)}"
         if self._plan.is_match:
             call += f";server={self._plan.confirms}" if self._plan.confirms else f";nonce={self._nonce}"
         if self._plan.is_match and self._unknown:
-            call += f";retry={math.ceil((self._timeout - self._remaining) * 1000)}"
+            call += f";retry={math.ceil(age_ms)}"
         if self._has_next_cluster:
             return f"{call};next=url"
         waits_later = time.monotonic() + wait < min(self._wait_end, self._deadline - self._after_wait - 1)

@@ -90,6 +90,22 @@ class MatchList:
 
 
 @dataclass(frozen=True, kw_only=True)
+class MatchTimes:
+    """How long a match took to start. A field that is None is not known."""
+
+    wait_ms: int | None = None
+    """From the start of the call to the allocation, which is `started_at`."""
+    wait_inexact: bool = False
+    """If true, the call may have begun earlier."""
+    load_ms: int | None = None
+    """From the allocation until the game had loaded."""
+    confirm_ms: int | None = None
+    """From the allocation to the confirmation."""
+    trace_id: str | None = None
+    """The W3C trace ID of the call."""
+
+
+@dataclass(frozen=True, kw_only=True)
 class Match(Server):
     """Only a running match has an address and ports."""
 
@@ -117,6 +133,9 @@ class Match(Server):
     """The run's exit code, with "Failed" or "Unknown", if it was seen."""
     ended_at_exact: bool = False
     """If false, `ended_at` is only when the end was noticed."""
+    times: MatchTimes = MatchTimes()
+    stopped_at: str = ""
+    """When the game exited. Empty if that is not known."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -164,7 +183,7 @@ def to_allocation(body: Mapping[str, Any], endpoint: str, confirm: Confirm, **na
 
 
 def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
-    lists = (body.get("lists") or {}).items()
+    lists, times = (body.get("lists") or {}).items(), body.get("times") or {}
     return Match(
         **_server(body, body, endpoint),
         state=body["state"],
@@ -187,4 +206,12 @@ def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
         stop_failure=body.get("stopFailure", ""),
         stop_exit_code=body.get("stopExitCode", 0),
         ended_at_exact=body.get("endedAtExact", False),
+        times=MatchTimes(
+            wait_ms=times.get("waitMs"),
+            wait_inexact=times.get("waitInexact", False),
+            load_ms=times.get("loadMs"),
+            confirm_ms=times.get("confirmMs"),
+            trace_id=times.get("traceId"),
+        ),
+        stopped_at=body.get("stoppedAt", ""),
     )

@@ -1,9 +1,10 @@
 /** A list of matches. */
 import type { VNode } from "preact";
+import { elapsedText, waitText } from "#api/endings/match-timeline.ts";
 import type { MatchRow } from "../../match-protocol.ts";
 import type { Frame } from "../../protocol.ts";
 import { formatDuration, plural } from "../format.ts";
-import { fleetHref, href, serverHref } from "../route.ts";
+import { fleetHref, href, hrefWith, serverHref } from "../route.ts";
 import { EndMatch } from "./actions.tsx";
 import { Age, type Column, showsNamespaces, Table } from "./basics.tsx";
 import { EndTime, FailedStop } from "./endings.tsx";
@@ -41,7 +42,40 @@ export function durationOf({ startedAt, endedAt, endedAtExact }: MatchRow): VNod
   return startedAt && endedAt && endedAtExact ? formatDuration(endedAt - startedAt) : undefined;
 }
 
-const columnsOf = (matches: readonly MatchRow[], frame: Frame): (Column<MatchRow> | false)[] => [
+/** The times of a match's start, by the value of the `sort` parameter. */
+const START_TIMES = [
+  { sort: "wait", title: "Wait", text: ({ times }: MatchRow) => waitText(times) },
+  {
+    sort: "load",
+    title: "Load",
+    text: ({ times }: MatchRow) => (times?.loadMs === undefined ? undefined : elapsedText(times.loadMs)),
+  },
+] as const;
+
+export const MATCH_SORTS: readonly (readonly [string, string])[] = START_TIMES.map(({ sort }) => [
+  sort,
+  `Longest ${sort} first`,
+]);
+
+interface MatchTableProps {
+  readonly matches: readonly MatchRow[];
+  readonly frame: Frame;
+  /** The list's `sort` parameter. Without it, the headings are no links. */
+  readonly order?: string;
+}
+
+const startColumns = ({ matches, order }: MatchTableProps): Column<MatchRow>[] =>
+  START_TIMES.filter(({ text }) => matches.some(text)).map(({ sort, title, text }) => ({
+    title,
+    class: "number",
+    minor: sort !== order,
+    ...(order !== undefined && {
+      sort: { href: hrefWith({ sort: sort === order ? undefined : sort }), isActive: sort === order },
+    }),
+    cell: (match) => text(match) ?? "–",
+  }));
+
+const columnsOf = ({ matches, frame, order }: MatchTableProps): (Column<MatchRow> | false)[] => [
   { title: "Match", cell: (match) => <Name match={match} /> },
   {
     title: "Status",
@@ -66,6 +100,7 @@ const columnsOf = (matches: readonly MatchRow[], frame: Frame): (Column<MatchRow
       endedAt === undefined ? <a href={serverHref(server, server.uid)}>{server.name}</a> : server.name,
   },
   matches.some(({ run }) => run) && { title: "Run", class: "number", cell: ({ run }) => run ?? "–" },
+  ...startColumns({ matches, frame, order }),
   { title: "Duration", class: "number", cell: (match) => durationOf(match) ?? "–" },
   {
     title: "Ended",
@@ -90,6 +125,6 @@ const columnsOf = (matches: readonly MatchRow[], frame: Frame): (Column<MatchRow
     },
 ];
 
-export const MatchTable = ({ matches, frame }: { matches: readonly MatchRow[]; frame: Frame }): VNode => (
-  <Table label="matches" rows={matches} columns={columnsOf(matches, frame)} />
+export const MatchTable = (props: MatchTableProps): VNode => (
+  <Table label="matches" rows={props.matches} columns={columnsOf(props)} />
 );

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { MATCH_FILTERS, type MatchesView } from "../../match-protocol.ts";
 import { Badge, Empty, PageHeader, type PageProps, Pager, showsNamespaces, When } from "../components/basics.tsx";
 import { Filter } from "../components/filter.tsx";
-import { MatchTable } from "../components/match-table.tsx";
+import { MATCH_SORTS, MatchTable } from "../components/match-table.tsx";
 import { describeHour, HistoryNotice, OUTCOMES, OutcomeChart, OutcomeTotals } from "../components/outcomes.tsx";
 import { Unchecked } from "../components/status.tsx";
 import { formatNumber, plural } from "../format.ts";
@@ -41,6 +41,13 @@ function Filters({ fleets, route }: { fleets: readonly string[]; route: Route })
         value={route.outcome}
         choices={OUTCOMES.map((name) => [name, name])}
         changes={(outcome) => ({ outcome, state: undefined })}
+      />
+      <Filter
+        label="Order"
+        all="Newest first"
+        value={route.sort}
+        choices={MATCH_SORTS}
+        changes={(sort) => ({ sort })}
       />
     </div>
   );
@@ -81,7 +88,7 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
           </section>
         </div>
         {matches.total > 0 ? (
-          <MatchTable matches={matches.items} frame={frame} />
+          <MatchTable matches={matches.items} frame={frame} order={route.sort ?? ""} />
         ) : (
           <Empty icon="matches" title={isFiltered ? "No matches found" : "No matches yet"}>
             {isFiltered ? "Change the search or the filters." : "This list updates automatically."}

@@ -76,6 +76,8 @@ def describe(result: Any) -> Any:
     for group in ["counters", "lists"] if isinstance(result, stadion.Allocation) else ["counters"]:
         for each in fields[group].values():
             each.update({name: str(value) for name, value in each.items() if name != "values"})
+    if isinstance(result, stadion.Match):
+        fields["times"] = camel(fields["times"])
     return camel(fields)
 
 
