@@ -37,7 +37,7 @@ export interface Part {
 const HELM = existsSync(tool("helm")) ? tool("helm") : "helm";
 const GIT: Toolchain = { name: "git and a clone", probe: ["git", "-C", ROOT, "rev-parse", "HEAD"] };
 const NPM: Toolchain = { name: "npm", probe: ["npm", "--version"] };
-const DOTNET_SDK: Toolchain = { name: "the .NET 8 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV };
+const DOTNET_SDK: Toolchain = { name: "the .NET 10 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV };
 const PYTHON: Toolchain = {
   name: "Python 3.15 with venv",
   probe: ["python3", "-c", "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 15))"],
