@@ -3,8 +3,8 @@ import { createServer } from "node:http";
 import { parseArgs } from "node:util";
 
 const { port, map } = parseArgs({ options: { port: { type: "string" }, map: { type: "string" } } }).values;
-// Players reach a Pod from outside. On your own machine, the game stays private.
-const address = process.env.KUBERNETES_SERVICE_HOST ? "0.0.0.0" : "127.0.0.1";
+// In a Pod, the game listens on every IPv4 and IPv6 address. On your own machine, the game stays private.
+const address = process.env.KUBERNETES_SERVICE_HOST ? undefined : "127.0.0.1";
 
 createServer((_, response) => response.end(`Welcome to ${map}`)).listen(Number(port), address, () =>
   console.log(`Map ${map} is on port ${port}`),

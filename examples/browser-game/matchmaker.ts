@@ -62,5 +62,5 @@ const server = createServer(({ method, url = "" }, response) => {
 
 process.on("SIGTERM", () => process.exit());
 server.listen(Number(PORT), LISTEN_ADDRESS, () => {
-  console.log(`Open http://${LISTEN_ADDRESS}:${(server.address() as AddressInfo).port} in two tabs`);
+  console.log(`Open http://${LISTEN_ADDRESS || "localhost"}:${(server.address() as AddressInfo).port} in two tabs`);
 });

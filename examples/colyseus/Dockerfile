@@ -6,7 +6,8 @@ COPY examples/colyseus/package*.json ./
 RUN npm ci --ignore-scripts
 COPY sdks/node/src /app/sdks/node/src
 COPY examples/colyseus/*.ts ./
-ENV LISTEN_ADDRESS=0.0.0.0
+# Empty means every IPv4 and IPv6 address.
+ENV LISTEN_ADDRESS=""
 USER 1000:1000
 # As process 1, Node.js would ignore a SIGTERM that arrives while the game loads.
 ENTRYPOINT ["tini", "--"]

@@ -6,5 +6,6 @@ COPY sdks/node/src sdks/node/src
 COPY clients/node/src clients/node/src
 COPY examples/rooms examples/rooms
 USER 1000:1000
-ENV LISTEN_ADDRESS=0.0.0.0
+# Empty means every IPv4 and IPv6 address.
+ENV LISTEN_ADDRESS=""
 CMD ["node", "examples/rooms/game.ts"]

@@ -1,8 +1,7 @@
 /** The game that `stadion check` plays. It has none of the other commands, and ignores anyone who lacks the check's key. */
 import { hash, randomUUID } from "node:crypto";
-import { createSocket, type Socket } from "node:dgram";
-import { once } from "node:events";
 import { CHECK_MATCH_ANNOTATION, CHECK_PARAMETER, type CheckReply } from "#api/stadion/check.ts";
+import { bindUdp } from "./listen.ts";
 import type { SdkClient } from "./sdk-client.ts";
 import type { Settings } from "./settings.ts";
 
@@ -23,7 +22,7 @@ export async function serveCheck(settings: Settings, sdk: SdkClient, fail: (erro
     })
     .catch(fail);
 
-  const socket = await listen(settings);
+  const socket = await bindUdp(settings.address, settings.port);
   socket.on("message", (datagram, sender) => {
     const [key = "", verb, match] = datagram.toString("latin1", 0, 256).split(" ");
     if (sender.port === 0 || hash("sha256", key) !== settings.checkKeyHash) return;
@@ -31,14 +30,4 @@ export async function serveCheck(settings: Settings, sdk: SdkClient, fail: (erro
     if (ends) reply = { ...reply, isOver: true };
     socket.send(JSON.stringify(reply), sender.port, sender.address, () => ends && shutDown());
   });
-}
-
-/** All interfaces include those with IPv6, if the machine has it. */
-function listen({ address, port }: Settings): Promise<Socket> {
-  const bind = async (type: "udp4" | "udp6", host: string): Promise<Socket> => {
-    const socket = createSocket(type).bind(port, host);
-    await once(socket, "listening");
-    return socket;
-  };
-  return address === "0.0.0.0" ? bind("udp6", "::").catch(() => bind("udp4", address)) : bind("udp4", address);
 }

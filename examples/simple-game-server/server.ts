@@ -1,10 +1,9 @@
 /** A game server for examples and tests. It handles text commands over UDP and TCP and reports its state to the SDK. */
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
 import { createServer } from "node:net";
 import { serveCheck } from "./check-game.ts";
 import { format, runCommand } from "./commands.ts";
 import { DrainWatcher } from "./drain.ts";
+import { bindTcp, bindUdp } from "./listen.ts";
 import type { CommandContext } from "./replies.ts";
 import { SdkClient } from "./sdk-client.ts";
 import type { SdkError } from "./sdk-connection.ts";
@@ -76,7 +75,8 @@ async function passthroughPort(sdk: SdkClient): Promise<number> {
 }
 
 async function listenUdp(address: string, port: number, context: CommandContext): Promise<void> {
-  const socket = createSocket(address.includes(":") ? "udp6" : "udp4", async (datagram, sender) => {
+  const socket = await bindUdp(address, port);
+  socket.on("message", async (datagram, sender) => {
     // Source port 0 is spoofed and cannot receive a reply.
     if (sender.port === 0) return;
     addPlayer(`UDP ${sender.address}:${sender.port}`, (line) =>
@@ -87,8 +87,6 @@ async function listenUdp(address: string, port: number, context: CommandContext)
     socket.send(format(reply, "ACK"), sender.port, sender.address, () => {});
     if (text === "EXIT") context.sdk.shutdown().catch(fail);
   });
-  socket.bind(port, address);
-  await once(socket, "listening");
   log(`Listening on UDP port ${port}`);
 }
 
@@ -113,8 +111,7 @@ async function listenTcp(address: string, port: number, context: CommandContext)
       socket.destroy();
     }
   });
-  server.listen(port, address);
-  await once(server, "listening");
+  await bindTcp(server, address, port);
   log(`Listening on TCP port ${port}`);
 }
 

@@ -1,7 +1,7 @@
 /** Flags (`-x=1`, `--x 1`) and environment variables of the simple game server. Variables take precedence. */
 
 export interface Settings {
-  /** The IPv4 address to listen on. Defaults to loopback, because any client can shut this server down. */
+  /** The address to listen on. Defaults to loopback, because any client can shut this server down. */
   readonly address: string;
   readonly port: number;
   /** Listen on the first port of the game server's status instead. */

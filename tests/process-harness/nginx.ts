@@ -54,6 +54,7 @@ export class Nginx implements AsyncDisposable {
     const script = replaced(configMap?.toJS().data["resolver.sh"], {
       " /tmp/": ` ${nginx.folder}/`,
       "/etc/resolv.conf": settings,
+      "[::]:8443": `[::1]:${nginx.port}`,
       " valid=": `:${ports.dns} valid=`,
     });
     execFileSync("sh", ["-ec", script]);

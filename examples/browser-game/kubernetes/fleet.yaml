@@ -45,7 +45,7 @@ spec:
               image: example.com/four:1
               command: [node, examples/browser-game/game.ts]
               env:
-                - { name: LISTEN_ADDRESS, value: 0.0.0.0 }
+                - { name: LISTEN_ADDRESS, value: "" } # Every IPv4 and IPv6 address.
                 - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
                 - { name: DNS_NAME, value: $(POD_NAME).four.default.svc.cluster.local }
               resources:

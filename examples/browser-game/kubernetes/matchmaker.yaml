@@ -30,7 +30,7 @@ spec:
           image: example.com/four:1
           command: [node, examples/browser-game/matchmaker.ts]
           env:
-            - { name: LISTEN_ADDRESS, value: 0.0.0.0 }
+            - { name: LISTEN_ADDRESS, value: "" } # Every IPv4 and IPv6 address.
             - { name: GAME_URL, value: "/play/{name}" }
             - { name: ALLOCATOR_URL, value: "https://agones-allocator.agones-system.svc" }
             - { name: TOKEN_FILE, value: /allocator/token }

@@ -12,7 +12,9 @@ data:
         "nameserver "*) servers="$servers $address" ;;
       esac
     done < /etc/resolv.conf
-    echo "resolver$servers valid=5s ipv6=off;" > /tmp/resolver.conf
+    echo "resolver$servers valid=5s;" > /tmp/resolver.conf
+    # nginx would not start with this listener on a kernel without IPv6.
+    if [ -e /proc/net/if_inet6 ]; then echo "listen [::]:8443 ssl;"; fi > /tmp/ipv6.conf
   nginx.conf: |
     pid /tmp/nginx.pid;
     error_log stderr;
@@ -45,6 +47,7 @@ data:
 
       server {
         listen 8443 ssl;
+        include /tmp/ipv6.conf;
         ssl_certificate $tls/tls.crt;
         ssl_certificate_key $tls/tls.key;
         ssl_protocols TLSv1.2 TLSv1.3;

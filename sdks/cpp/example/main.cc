@@ -1,6 +1,6 @@
 // A UDP echo game for POSIX systems. It replies "ACK: TEXT" to each datagram and shuts down on "EXIT".
 #include <agones/sdk.h>
-#include <arpa/inet.h>
+#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -10,19 +10,23 @@
 #include <print>
 
 static int Listen() {
-  // Any client can stop this game, so outside a Pod it listens only on loopback.
-  const char* default_host = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr ? "0.0.0.0" : "127.0.0.1";
+  // Any client can stop this game, so outside a Pod it listens only on loopback. "::" includes IPv4.
+  const char* default_host = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr ? "::" : "127.0.0.1";
   const char* host = std::getenv("LISTEN_ADDRESS");
   const char* port = std::getenv("PORT");
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = inet_addr(host != nullptr ? host : default_host);
-  address.sin_port = htons(port != nullptr ? std::atoi(port) : 7654);
-  const int listener = socket(AF_INET, SOCK_DGRAM, 0);
-  if (bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* address = nullptr;
+  if (const int error = getaddrinfo(host ? host : default_host, port ? port : "7654", &hints, &address)) {
+    std::println(stderr, "Cannot listen: {}", gai_strerror(error));
+    std::exit(1);
+  }
+  const int listener = socket(address->ai_family, SOCK_DGRAM, 0);
+  if (bind(listener, address->ai_addr, address->ai_addrlen) != 0) {
     std::perror("Cannot listen");
     std::exit(1);
   }
+  freeaddrinfo(address);
   return listener;
 }
 
@@ -31,7 +35,7 @@ static std::string Echo(int listener) {
   pollfd readable{.fd = listener, .events = POLLIN, .revents = 0};
   if (poll(&readable, 1, 100) <= 0) return "";
   char buffer[1024];
-  sockaddr_in player{};
+  sockaddr_storage player{};
   socklen_t size = sizeof player;
   const auto received = recvfrom(listener, buffer, sizeof buffer, 0, reinterpret_cast<sockaddr*>(&player), &size);
   if (received < 0) return "";

@@ -6,12 +6,13 @@ import time
 
 from stadion_sdk import AgonesSDK
 
-# Any client can stop this game, so outside a Pod it listens only on loopback.
-default_address = "0.0.0.0" if "KUBERNETES_SERVICE_HOST" in os.environ else "127.0.0.1"
+# Any client can stop this game, so outside a Pod it listens only on loopback. "::" includes IPv4.
+address = os.environ.get("LISTEN_ADDRESS", "::" if "KUBERNETES_SERVICE_HOST" in os.environ else "127.0.0.1")
+family = socket.AF_INET6 if ":" in address else socket.AF_INET
 
-with AgonesSDK() as sdk, socket.socket(type=socket.SOCK_DGRAM) as listener:
+with AgonesSDK() as sdk, socket.socket(family, socket.SOCK_DGRAM) as listener:
     sdk.watch_game_server(lambda game_server: print("State:", game_server.status.state, flush=True))
-    listener.bind((os.environ.get("LISTEN_ADDRESS", default_address), int(os.environ.get("PORT", "7654"))))
+    listener.bind((address, int(os.environ.get("PORT", "7654"))))
     listener.settimeout(1)
     sdk.ready()
 

@@ -12,9 +12,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let health = sdk.health_check();
     let mut watch = sdk.watch_gameserver().await?;
 
-    // Any client can stop this game, so outside a Pod it listens only on loopback.
+    // Any client can stop this game, so outside a Pod it listens only on loopback. "::" includes IPv4.
     let in_pod = env::var("KUBERNETES_SERVICE_HOST").is_ok();
-    let default_address = if in_pod { "0.0.0.0" } else { "127.0.0.1" };
+    let default_address = if in_pod { "::" } else { "127.0.0.1" };
     let address = env::var("LISTEN_ADDRESS").unwrap_or(default_address.into());
     let port = env::var("PORT").map_or(Ok(7654), |port| port.parse())?;
     let socket = UdpSocket::bind((address, port)).await?;

@@ -125,6 +125,8 @@ function placeArgument(folder: string, arg: string, notes: string[]): string {
       `${shellWord(arg)} names a path that the image will not have. For saves, mount a volume there. For a file of the build, use a relative path.`,
     );
   if (/\b(127\.0\.0\.1|localhost)\b/.test(arg))
-    notes.push(`${shellWord(arg)} names a loopback address. On Kubernetes, the game must listen on 0.0.0.0.`);
+    notes.push(
+      `${shellWord(arg)} names a loopback address. On Kubernetes, the game must listen on 0.0.0.0, or on :: for IPv6.`,
+    );
   return placed;
 }

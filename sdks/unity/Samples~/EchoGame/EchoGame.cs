@@ -12,10 +12,12 @@ public class EchoGame : MonoBehaviour
     private async void Start()
     {
         // Any client can stop this game, so outside a Pod it listens only on loopback.
-        var fallback = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") != null ? "0.0.0.0" : "127.0.0.1";
+        var fallback = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") != null ? "::" : "127.0.0.1";
         var address = IPAddress.Parse(Environment.GetEnvironmentVariable("LISTEN_ADDRESS") ?? fallback);
         var port = int.Parse(Environment.GetEnvironmentVariable("PORT") ?? "7654");
-        using var socket = new UdpClient(new IPEndPoint(address, port));
+        using var socket = new UdpClient(address.AddressFamily);
+        if (address.Equals(IPAddress.IPv6Any)) socket.Client.DualMode = true;
+        socket.Client.Bind(new IPEndPoint(address, port));
 
         var agones = GetComponent<AgonesSdk>();
         agones.healthIntervalSecond = 1;
