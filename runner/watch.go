@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -33,6 +34,7 @@ const (
 func (game *game) watch(ctx context.Context) bool {
 	var known, games []*process
 	var protocols []string
+	checkOnce := sync.OnceFunc(func() { game.checkFamilies(ctx) })
 	for isAccepted := false; !isAccepted && sleep(ctx, socketPause); {
 		tcp, udp := socketEntries(game.port, "tcp"), socketEntries(game.port, "udp")
 		if len(tcp)+len(udp) == 0 {
@@ -54,6 +56,7 @@ func (game *game) watch(ctx context.Context) bool {
 		}
 		game.noteGames(games)
 		game.noteScript(games, known)
+		checkOnce()
 		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, encode(tcp), encode(udp))) == "hold"
 	}
 	debug.FreeOSMemory()

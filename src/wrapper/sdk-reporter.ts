@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { StopWarning } from "#api/core/supervision.ts";
 import { systemClock } from "#runtime/clock.ts";
+import type { WrongFamily } from "#runtime/ip-families.ts";
 
 /** Shorter than the smallest `health.periodSeconds`. */
 const HEALTH_PERIOD_MS = 900;
@@ -115,7 +116,7 @@ export class SdkReporter {
   }
 
   /** Makes Stadion's SDK server record a warning. Others refuse the call. */
-  warn(warning: StopWarning): void {
+  warn(warning: StopWarning | WrongFamily): void {
     this.#sentSteps = Promise.all([this.#sentSteps, this.#report(warning)]);
   }
 

@@ -2,6 +2,7 @@
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { stopCommandProblem } from "#api/core/stop-command.ts";
+import { findWrongFamily } from "#runtime/ip-families.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";
 import { restoreLoaderVariables } from "#runtime/loader-variables.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
@@ -56,6 +57,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   const followGame = async (): Promise<void> => {
     if (readyOnLog) await waitForLine(game.output, readyOnLog);
     if (port) await waitForPort({ port, protocol, family: game.family, foreign, log, signal });
+    if (port) findWrongFamily(port, signal).then((flag) => flag && sdk.warn(flag), report);
     const watched = port || Number(process.env.PORT);
     if (watched) await game.watch(watched, signal);
     await players?.untilAnswer();

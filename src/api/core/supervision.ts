@@ -28,6 +28,9 @@ export interface RunReport {
   readonly bothSignalled?: boolean;
   /** A stop has ended a script before its steps after the game. The order means nothing. */
   readonly stepsSkipped?: boolean;
+  /** The game's port is open only in this family, which the Pod lacks. The order means nothing. */
+  readonly ipv4Only?: boolean;
+  readonly ipv6Only?: boolean;
   /** Asks whether the match has ended. The order is `stop` if it has, and otherwise `hold`. */
   readonly hasEnded?: boolean;
   /** The same, after a script has exited normally without its game's code being seen. `hold` means that this is stored. */
@@ -134,6 +137,16 @@ export const STOP_WARNINGS = {
 export const LATE_INITIAL_VALUE = "LateInitialValue";
 export const GAME_EXITED = "GameExited";
 export const PORT_TAKEN = "PortTaken";
+export const PORT_NOT_REACHABLE = "PortNotReachable";
+
+/** On a GameServer: `IPv4` or `IPv6`, if its game listens only in that family, and its Pod only has the other. */
+export const WRONG_FAMILY_ANNOTATION = "stadion.dev/listens-only-on";
+
+/** The message of a `PortNotReachable` event in a Pod, by the only family in which the game listens. */
+export const wrongFamilyWarning = (family: string): string =>
+  family === "IPv4"
+    ? "The game listens only on IPv4, but its Pod has only an IPv6 address, so players cannot reach it. Make it listen on [::]."
+    : "The game listens only on IPv6, but its Pod has only an IPv4 address, so players cannot reach it. Make it listen on 0.0.0.0.";
 
 /** The message of a `PortTaken` event. `port` is like `UDP/7000`. */
 export const takenPortWarning = (port: string): string =>

@@ -2,7 +2,14 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
-import { GAME_EXITED, LATE_INITIAL_VALUE, PORT_TAKEN, REPEATED_READY, STOP_WARNINGS } from "#api/core/supervision.ts";
+import {
+  GAME_EXITED,
+  LATE_INITIAL_VALUE,
+  PORT_NOT_REACHABLE,
+  PORT_TAKEN,
+  REPEATED_READY,
+  STOP_WARNINGS,
+} from "#api/core/supervision.ts";
 import { generatedName } from "#api/meta/names.ts";
 import { oneLine } from "#api/meta/printable.ts";
 import { ignoring, isForbidden } from "#api/meta/status.ts";
@@ -15,7 +22,7 @@ import type { FoundMatch } from "../ends/find-match.ts";
 export interface Warnings {
   /** About recent stops that may have lost a save. */
   readonly stopWarnings?: readonly string[] | undefined;
-  /** About recent SDK calls, exits and taken ports that can spoil a match. */
+  /** About recent SDK calls, exits and ports that can spoil a match. */
   readonly gameWarnings?: readonly string[] | undefined;
 }
 
@@ -26,6 +33,7 @@ const GAME_WARNINGS: readonly ((event: Event) => boolean)[] = [
   ({ message }) => message === REPEATED_READY,
   ({ reason }) => reason === GAME_EXITED,
   ({ reason }) => reason === PORT_TAKEN,
+  ({ reason }) => reason === PORT_NOT_REACHABLE,
   ({ reason }) => reason === UPDATE_LIST_WITH_SEATS,
 ];
 

@@ -20,5 +20,10 @@ test.each([
   ["play.example.com", ["10.0.0.5", "0.0.0.0", "::", "2001:db8::7"], ["127.0.0.1", "::1"]],
   ["localhost", ["127.0.0.1", "::1", "0.0.0.0"], []],
 ])("players who are sent to %s reach %j, and not %j", (advertised, reached, missed) => {
-  expect([...reached, ...missed].filter((each) => reaches(advertised, each, own))).toEqual(reached);
+  expect([...reached, ...missed].filter((each) => reaches(advertised, each, own, () => false))).toEqual(reached);
+});
+
+test("a socket on :: that refuses IPv4 is missed only by players who are sent to an IPv4 address", () => {
+  const advertised = ["192.0.2.7", "2001:db8::7", "play.example.com"];
+  expect(advertised.map((each) => reaches(each, "::", own, () => true))).toEqual([false, true, true]);
 });

@@ -27,9 +27,14 @@ export function machineAddresses(): readonly string[] {
 const isLoopback = (address: string): boolean => address.startsWith("127.") || address === "::1";
 
 /** True in case of doubt. `listening` is canonical, and `own` lists this machine's addresses. */
-export function reaches(advertised: string, listening: string, own: () => readonly string[]): boolean {
-  // The table does not show whether an IPv6 socket refuses IPv4, and most accept it.
-  if (listening === "::" || listening === PROXIED_ADDRESS) return true;
+export function reaches(
+  advertised: string,
+  listening: string,
+  own: () => readonly string[],
+  refusesIPv4: () => boolean,
+): boolean {
+  if (listening === PROXIED_ADDRESS) return true;
+  if (listening === "::") return !(isIP(advertised) === 4 && refusesIPv4());
   if (!isIP(advertised)) return isLoopbackName(advertised) || !isLoopback(listening);
   const address = canonicalAddress(advertised);
   if (address.includes(":") !== listening.includes(":")) return false;

@@ -4,6 +4,7 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { isLaunching } from "#rules/gameserver/launch.ts";
+import { refusesIPv4 } from "#runtime/ip-families.ts";
 import type { ListeningPorts, ListeningSocket } from "#runtime/listening-ports.ts";
 import { machineAddresses, PROXIED_ADDRESS, reaches, tableAddress } from "./listening-address.ts";
 
@@ -59,9 +60,12 @@ export function addressCheck(sockets: readonly ListeningSocket[] = []): (server:
   const ownAddresses = (): readonly string[] => (own ??= machineAddresses());
   const check = (advertised: string, protocol: string, { name, port }: AdvertisedPort): string[] => {
     const addresses = [...new Set(byPort.get(`${protocol}/${port}`)?.map(({ address }) => tableAddress(address)))];
-    if (addresses.length === 0 || addresses.some((each) => reaches(advertised, each, ownAddresses))) return [];
+    const isReached = (each: string) =>
+      reaches(advertised, each, ownAddresses, () => refusesIPv4(`${protocol}/${port}`));
+    if (addresses.length === 0 || addresses.some(isReached)) return [];
+    const places = addresses.map((each) => (each === "::" ? "IPv6" : each));
     return [
-      `Players are sent to ${advertised}, but the ${protocol} port${name && ` "${name}"`} listens only on ${addresses.join(" and ")}. Make the game listen on ${advertised.includes(":") ? "[::]" : "0.0.0.0"}, or on ${PROXIED_ADDRESS} if a proxy on this machine forwards its players.`,
+      `Players are sent to ${advertised}, but the ${protocol} port${name && ` "${name}"`} listens only on ${places.join(" and ")}. Make the game listen on ${advertised.includes(":") ? "[::]" : "0.0.0.0"}, or on ${PROXIED_ADDRESS} if a proxy on this machine forwards its players.`,
     ];
   };
   return (server) => {

@@ -2,6 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
+import { PORT_NOT_REACHABLE } from "#api/core/supervision.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -64,7 +65,7 @@ export function createServerWarnings({ informers, recorder, clock }: ServerEvent
       const closedBefore = secondChecks.get(key);
       if (secondChecks.delete(key)) {
         if (closedBefore?.length) record(server, "PortNotListening", closed);
-        record(server, "PortNotReachable", unreachable);
+        record(server, PORT_NOT_REACHABLE, unreachable);
       } else if (closed.length + unreachable.length > 0 && portChecks.has(key)) {
         secondChecks.set(key, closed);
         portChecks.set(key, clock.monotonic() + BIND_GRACE_MS);

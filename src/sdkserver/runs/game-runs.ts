@@ -8,7 +8,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import type { RunOrder, RunReport } from "#api/core/supervision.ts";
+import { type RunOrder, type RunReport, WRONG_FAMILY_ANNOTATION } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -144,6 +144,13 @@ export class GameRuns {
     if (report.hasEnded || report.codeUnseen) return this.#answerAboutEnd(report, signal);
     if (report.bothSignalled || report.stepsSkipped) {
       this.#warnings.onReport(report, this.#state, await this.#session.read(signal));
+      return "hold";
+    }
+    if (report.ipv4Only || report.ipv6Only) {
+      const family = report.ipv4Only ? "IPv4" : "IPv6";
+      await this.#session.read(signal);
+      this.#session.annotate(WRONG_FAMILY_ANNOTATION, family);
+      this.#warnings.onWrongFamily(family);
       return "hold";
     }
     this.#enter(withReportedRun(this.#state, report.run));

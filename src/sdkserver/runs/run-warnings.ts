@@ -5,11 +5,13 @@ import {
   BOTH_SIGNALLED,
   GAME_EXITED,
   LATE_INITIAL_VALUE,
+  PORT_NOT_REACHABLE,
   REPEATED_READY,
   type RunReport,
   STEPS_SKIPPED,
   STOP_WARNINGS,
   TEST_RUN_KILLED,
+  wrongFamilyWarning,
 } from "#api/core/supervision.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
@@ -56,7 +58,7 @@ export class RunWarnings {
     if (loopback?.length)
       this.#warnOnce(
         "LoopbackOnly",
-        `The game listens on ${loopback.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`,
+        `The game listens on ${loopback.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0, or on [::] for IPv6.`,
       );
     if (gameExited && this.#noteExit() >= CLEANUP_MS && isInMatch(server))
       this.#warnOnce(
@@ -82,6 +84,11 @@ export class RunWarnings {
     // A restarted SDK server may not have seen the call of `Ready()`.
     if (!isBeforeReadyCall(server)) this.#late.markLate();
     this.#late.observe(change);
+  }
+
+  /** Takes the only family in which the game listens, which its Pod lacks. */
+  onWrongFamily(family: string): void {
+    this.#warnOnce(PORT_NOT_REACHABLE, wrongFamilyWarning(family));
   }
 
   /** Notes that a container has read the GameServer. */

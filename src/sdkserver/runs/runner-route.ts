@@ -3,7 +3,7 @@
  *
  *     POST /stadion/runner?[run=N[&exitCode=N|&FLAG|&stopStep=TEXT|&tcp=LINES&udp=LINES]]
  *
- * FLAG is `terminating`, `bothSignalled`, `stepsSkipped`, `hasEnded`, `codeUnseen`, `gameExited` or `mayRestart`.
+ * FLAG is `terminating`, `bothSignalled`, `stepsSkipped`, `ipv4Only`, `ipv6Only`, `hasEnded`, `codeUnseen`, `gameExited` or `mayRestart`.
  * `tcp` and `udp` are lines of the kernel's socket tables, which show the ports that the game listens on.
  */
 import { type RunOrder, type RunReport, STOP_SIGNALS } from "#api/core/supervision.ts";
@@ -15,7 +15,7 @@ import type { GameRuns } from "./game-runs.ts";
 type SocketTest = (inode: string) => Promise<boolean | undefined>;
 
 const REPORT =
-  /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(terminating|bothSignalled|stepsSkipped|hasEnded|codeUnseen|gameExited|mayRestart)|&(tcp=[^&]*&udp=[^&]*)|&(stopStep=[^&]{1,512}))?)?$/;
+  /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(terminating|bothSignalled|stepsSkipped|ipv[46]Only|hasEnded|codeUnseen|gameExited|mayRestart)|&(tcp=[^&]*&udp=[^&]*)|&(stopStep=[^&]{1,512}))?)?$/;
 
 /**
  * Creates the HTTP handler for the runner's reports. `isOwnSocket` excludes a sidecar's own listeners, which share the

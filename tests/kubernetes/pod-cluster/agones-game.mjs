@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import AgonesSDK from "@google-cloud/agones-sdk";
 
 const sdk = new AgonesSDK();
-const socket = createSocket("udp4");
+const socket = createSocket("udp6");
 let watched = {};
 let pings;
 /** Whether the last reset came before the next allocation. */

@@ -28,7 +28,7 @@ function onPoll(text) {
 const frames = setInterval(() => call("POST", "/health", {}, onPing), 16);
 setInterval(() => call("GET", "/gameserver", undefined, onPoll), 500);
 
-const socket = createSocket("udp4").on("message", (datagram, { address, port }) => {
+const socket = createSocket("udp6").on("message", (datagram, { address, port }) => {
   socket.send(state, port, address);
   const [command, value] = datagram.toString().split(" ");
   if (value) call("POST", `/v1beta1/lists/players:${command}`, { value });

@@ -11,7 +11,7 @@ const [node, script, mode] = process.argv;
 const start = (as) => spawn(node, [script, as], { stdio: "inherit" });
 
 function listen(commands, onListening) {
-  const socket = createSocket("udp4").bind(7654, onListening);
+  const socket = createSocket("udp6").bind(7654, onListening);
   socket.on("message", (command, { address, port }) => socket.send("ACK", port, address, () => commands[command]()));
 }
 

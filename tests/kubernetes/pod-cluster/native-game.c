@@ -14,6 +14,7 @@
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -32,14 +33,16 @@ static int call(const char *route, const char *body) {
   int size = snprintf(request, sizeof request,
                       "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s", route,
                       strlen(body), body);
-  struct sockaddr_in sdk = {.sin_family = AF_INET, .sin_port = htons(atoi(setting("AGONES_SDK_HTTP_PORT", "9358")))};
-  sdk.sin_addr.s_addr = inet_addr(setting("AGONES_SDK_GRPC_HOST", "127.0.0.1"));
+  const char *host = setting("AGONES_SDK_GRPC_HOST", "127.0.0.1"), *port = setting("AGONES_SDK_HTTP_PORT", "9358");
+  struct addrinfo *sdk;
   for (;; usleep(50000)) {
     char response[16384] = {0};
-    int server = socket(AF_INET, SOCK_STREAM, 0);
-    if (connect(server, (struct sockaddr *)&sdk, sizeof sdk) == 0 && send(server, request, size, MSG_NOSIGNAL) == size)
+    if (getaddrinfo(host, port, NULL, &sdk) != 0) continue;
+    int server = socket(sdk->ai_family, SOCK_STREAM, 0);
+    if (connect(server, sdk->ai_addr, sdk->ai_addrlen) == 0 && send(server, request, size, MSG_NOSIGNAL) == size)
       recv(server, response, sizeof response - 1, MSG_WAITALL);
     close(server);
+    freeaddrinfo(sdk);
     if (strncmp(response + 9, "200", 3) == 0) return strstr(response, "\"Allocated\"") != NULL;
   }
 }
@@ -65,8 +68,8 @@ int main(int count, char **arguments) {
   int is_first = open(file, O_CREAT | O_EXCL, 0400) >= 0;
   snprintf(file, sizeof file, "%s/mounted", setting("TMPDIR", "/tmp"));
   if (getenv("MOUNT_FOLDER") && (mkdir(file, 0700) || mount(getenv("MOUNT_FOLDER"), file, NULL, MS_BIND, NULL))) return 3;
-  struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(7654)}, sender;
-  int game = socket(AF_INET, SOCK_DGRAM, 0);
+  struct sockaddr_in6 own = {.sin6_family = AF_INET6, .sin6_port = htons(7654)}, sender;
+  int game = socket(AF_INET6, SOCK_DGRAM, 0);
   if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 2;
   pthread_t thread;
   if (!getenv("NO_SDK")) {

@@ -12,7 +12,9 @@ const IMAGE = "localhost/native-game:1";
 
 export async function loadNativeGame(sandbox: Sandbox): Promise<void> {
   const file = sandbox.path("native-game");
-  execFileSync("cc", ["-O2", "-static", "-pthread", "-o", file, join(import.meta.dirname, "native-game.c")]);
+  const source = join(import.meta.dirname, "native-game.c");
+  // The linker warns of getaddrinfo in a static program, although DNS works there.
+  execFileSync("cc", ["-O2", "-static", "-pthread", "-o", file, source], { stdio: "pipe" });
   const layers = [createLayer(new Map([["/game", readFileSync(file)]]))];
   await loadImages(sandbox, [{ name: IMAGE, layers, entrypoint: ["/game"] }]);
 }

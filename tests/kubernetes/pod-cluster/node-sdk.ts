@@ -1,5 +1,6 @@
 /** The node SDK server in a test cluster. These helpers also work from outside the cluster's network. */
 import assert from "node:assert/strict";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
@@ -69,7 +70,9 @@ export function inPodNetwork(sandbox: Sandbox, pod: Pod): [string, string] {
 /** Returns the body of `GET /gameserver` as seen from a network, such as a Pod's. */
 export async function getGameServerFrom(prefix: readonly string[], host: string): Promise<unknown> {
   const script = "fetch(process.argv[1]).then((response) => response.text()).then(console.log)";
-  return JSON.parse(await run([...prefix, process.execPath, "--eval", script, `http://${host}:9358/gameserver`]));
+  return JSON.parse(
+    await run([...prefix, process.execPath, "--eval", script, `http://${joinHostPort(host, 9358)}/gameserver`]),
+  );
 }
 
 const containerId = ({ status }: Pod): string =>

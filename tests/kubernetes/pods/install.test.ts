@@ -1,5 +1,6 @@
 /** The path of the install guide: from an empty cluster to a game's reply. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
@@ -62,7 +63,7 @@ test.for([
 
 test("ping replies over HTTP and UDP through its Services", async () => {
   const host = await cluster.serviceAddress("agones-ping-http-service");
-  expect(await (await retry(() => fetch(`http://${host}`))).text()).toBe("ok");
+  expect(await (await retry(() => fetch(`http://${joinHostPort(host, 80)}`))).text()).toBe("ok");
   const address = await cluster.serviceAddress("agones-ping-udp-service");
   expect(await askUdp({ address, port: 50000 }, "ping")).toBe("ping");
 });

@@ -1,6 +1,8 @@
 /** Game Pods without a sidecar. The tests share three matches, which must survive all of them. */
 
+import { isIPv4 } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { joinHostPort } from "#api/agones/gameserver/address.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -65,12 +67,21 @@ afterAll(() => cluster.reset());
 
 test("games with and without a sidecar run side by side, and each gets its own GameServer", assertAllPlaying);
 
-test("a game's Pod has one container, no token, and the Service's IP address", async () => {
+test("a game's Pod has one container, no token, and the Service's IPv4 address if it has one", async () => {
   const { spec } = await podOf(first.gameServerName);
   expect([spec.containers.length, spec.initContainers, spec.volumes]).toEqual([1, undefined, undefined]);
+  const addresses = await cluster.kubectl(
+    "get",
+    "service",
+    DAEMON,
+    "-n",
+    SYSTEM,
+    "--output=jsonpath={.spec.clusterIPs[*]}",
+  );
+  expect(addresses.split(" ")).toHaveLength(sandbox.addresses.length);
   expect(spec.containers[0]?.env).toContainEqual({
     name: "AGONES_SDK_GRPC_HOST",
-    value: await cluster.serviceAddress(DAEMON),
+    value: addresses.split(" ").find(isIPv4) ?? `${DAEMON}.${SYSTEM}.svc`,
   });
 });
 
@@ -79,7 +90,9 @@ test("SDK calls from other Pods and from the node are refused, and the node's ad
   const otherPod = inPodNetwork(sandbox, await podOf(withSidecar.gameServerName));
   for (const network of [otherPod, []]) expect(await getGameServerFrom(network, host)).toMatchObject({ code: 7 });
   for (const port of [9357, 9358])
-    await expect(fetch(`http://${NODE_ADDRESS}:${port}`)).rejects.toMatchObject({ cause: { code: "ECONNREFUSED" } });
+    await expect(fetch(`http://${joinHostPort(NODE_ADDRESS, port)}`)).rejects.toMatchObject({
+      cause: { code: "ECONNREFUSED" },
+    });
 });
 
 test("host networking is rejected", async () => {
@@ -112,14 +125,15 @@ test("a call that was acknowledged but not yet written survives SIGKILL and a ne
   const kills = async () =>
     (await client.get(GAMESERVERS, "default", first.gameServerName)).status?.counters?.kills?.count;
   const { status } = await daemonPod(sandbox);
+  const iptables = isIPv4(NODE_ADDRESS) ? "iptables" : "ip6tables";
   const rule = `INPUT --source ${status?.podIP} --protocol tcp --dport 6443 --jump DROP`.split(" ");
-  sandbox.exec("iptables", "--insert", ...rule);
+  sandbox.exec(iptables, "--insert", ...rule);
   try {
     expect(await send(first, "INCREMENT_COUNTER kills 7")).toContain("SUCCESS");
     expect(await kills()).toBe(0n);
     await killDaemon(sandbox, { deletePod: true });
   } finally {
-    sandbox.exec("iptables", "--delete", ...rule);
+    sandbox.exec(iptables, "--delete", ...rule);
   }
   await daemonPod(sandbox);
   await assertAllPlaying();
@@ -128,7 +142,7 @@ test("a call that was acknowledged but not yet written survives SIGKILL and a ne
 
 test("the DaemonSet serves metrics", async () => {
   const { status } = await daemonPod(sandbox);
-  const metrics = await (await fetch(`http://${status?.podIP}:8080/metrics`)).text();
+  const metrics = await (await fetch(`http://${joinHostPort(status?.podIP ?? "", 8080)}/metrics`)).text();
   expect(metrics).toMatch(/^stadion_node_sdk_games 2$/m);
   expect(metrics).toMatch(/^stadion_node_sdk_calls_total\{method="GetGameServer"\} [1-9]/m);
 });
