@@ -10,6 +10,7 @@ import { explain } from "./errors.ts";
 import { type HistoryGap, HOUR_MS, type Hour, type MatchesView, type MatchRow } from "./match-protocol.ts";
 import { endedEntries, endedMatchRow, type MatchEntry, runningEntries, runningMatchRow } from "./match-rows.ts";
 import { MAX_CHOICES, type Ref, type View } from "./protocol.ts";
+import { findRefusals } from "./refusal-rows.ts";
 import { paginate, refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 
@@ -33,6 +34,7 @@ export function matchesView(context: ViewContext): MatchesView {
     type: "matches",
     matches: paginate(sorted(rows, query.sort), page),
     running: rows.length - ended.length,
+    refused: findRefusals(context),
     totals: totalsOf(ended, selected.length > 0 || !!history.missing),
     hours: hoursOf(all, fleet, history.missing ? [{ to: Infinity }] : gaps, now),
     history: { ...history, gaps: paginate(selected, 1, MAX_GAPS) },

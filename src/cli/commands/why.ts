@@ -3,6 +3,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
 import { findEnded } from "#diagnosis/ends/ended-servers.ts";
+import { RefusedMatchError } from "#diagnosis/ends/find-refusal.ts";
 import { explainServer } from "#diagnosis/explain/explain.ts";
 import { explainFleet } from "#diagnosis/explain/explain-fleet.ts";
 import { explainMatch } from "#diagnosis/explain/explain-match.ts";
@@ -17,6 +18,7 @@ import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";
 import { MAX_SHOWN } from "../why/ended-table.ts";
 import { formatExplanation } from "../why/format.ts";
+import { formatRefusal } from "../why/refusal.ts";
 
 /** A name that can be a label value, as those of game servers and fleets must. */
 const NAME = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
@@ -64,7 +66,11 @@ async function reportStoreFailure(session: Session, output: OutputFormat): Promi
 async function whyMatch(session: Session, options: WhyOptions): Promise<void> {
   await using connection = session.connect();
   const source = sourceOf(session, connection);
-  const match = await findNamedMatch(source, options);
+  const match = await findNamedMatch(source, options).catch((error: unknown) =>
+    error instanceof RefusedMatchError ? error : Promise.reject(error),
+  );
+  if (match instanceof RefusedMatchError)
+    return session.terminal.out(await formatRefusal(match.refusal, options.output, session.commandPrefix));
   const log = await lastMatchOutput(session, connection, match);
   await print(session, await withRevisions(source, await explainMatch(source, match, log)), options.output);
 }

@@ -3,10 +3,12 @@ import type { Event } from "#api/core/event.ts";
 import { verdictOfMatch } from "#api/endings/empty-match.ts";
 import type { Reader } from "#kube/client.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import type { Refusal } from "../allocations/decide-refusals.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
 import { isLatestMatch } from "../ends/decide-host.ts";
 import { causeOfMatch, describeMatchEnd } from "../ends/describe-end.ts";
 import { type FoundMatch, serverOf } from "../ends/find-match.ts";
+import { findRefusal } from "../ends/find-refusal.ts";
 import type { Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { describeDrain, type Explanation } from "./explain.ts";
@@ -21,6 +23,8 @@ export interface MatchExplanation extends Explanation, FoundMatch {
   readonly kind: "Match";
   readonly nodeName?: string | undefined;
   readonly timeline: readonly TimelineEntry[];
+  /** The latest refused call with its ID, from before or after the match began. */
+  readonly refusal?: Refusal | undefined;
   /** Whether `stadion logs --match-id` can print its log, and otherwise why not. */
   readonly hasLog: boolean;
   readonly logProblem?: string;
@@ -47,6 +51,7 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     run: match.run ?? (host?.spec.reuse && runOf(host)),
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
     timeline: timelineOfMatch(match),
+    refusal: matchId ? (await findRefusal(source, match)).refusal : undefined,
     wrapperVerdict,
     ...remedy,
     replaced: host && describeReplaced([host]),

@@ -13,7 +13,7 @@ const traceId = "4bf92f3577b34da6a3ce929d0e0e4736";
 const traceparent = `00-${traceId}-00f067aa0ba902b7-01`;
 const LOADED = { [LOADED_ANNOTATION]: "true" };
 const UNLOADED = { [LOADED_ANNOTATION]: "false" };
-const ready: GameServer = stored({ state: "Ready" }, {}, { reuse: {} });
+const ready: GameServer = stored({ state: "Ready" }, {}, { reuse: { maxMatches: 10 } });
 
 const allocated = (server: GameServer, origin: Origin, now = START): GameServer =>
   transition(server, { type: "Allocate", request: {}, now, ...origin });

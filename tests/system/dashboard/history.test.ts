@@ -4,6 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import { MATCHHISTORIES, type StoredEnd } from "#api/endings/history.ts";
 import { statusError } from "#api/meta/status.ts";
 import { HOUR_MS, type MatchesView } from "#dashboard/match-protocol.ts";
@@ -124,3 +125,28 @@ test.each(["NotFound", "Forbidden"] as const)(
     await expectFrame("view=overview", { view: { unchecked: expect.not.stringMatching(/histor|metrics/) } });
   },
 );
+
+test("sorts matches by their wait and load, and its search finds refused requests and traces", async () => {
+  const { client, expectFrame } = await setUp();
+  const shows = (query: string, view: object) => expectFrame(`view=matches&${query}`, { view });
+  await addPage(client, "1", 5, 1, [
+    end("slow-load", 4, { times: { waitMs: 10, loadMs: 9000, traceId: "4bf92f35" } }),
+    end("long-wait", 3, { times: { waitMs: 20_000, loadMs: 0 } }),
+    end("untimed", 2),
+  ]);
+  const refusal = { matchId: "refused", fleet: "arena", cause: "NO_SERVER", time: ago(1), waitMs: 5000 };
+  await client.create(ALLOCATIONDEMANDS, {
+    apiVersion: "stadion.dev/v1",
+    kind: ALLOCATIONDEMANDS.kind,
+    metadata: { namespace: "default", name: "replica-recent" },
+    spec: { requests: [], refusals: [refusal] },
+  });
+  await shows("sort=wait", listing("long-wait", "slow-load", "untimed"));
+  await shows("sort=load", listing("slow-load", "long-wait", "untimed"));
+  await shows("q=4bf92f35", { ...listing("slow-load"), refused: { refusals: { items: [] } } });
+  await shows("q=refused", {
+    ...listing(),
+    refused: { refusals: { items: [{ ...refusal, time: Date.parse(ago(1)) }] } },
+  });
+  await shows("q=refused&fleet=duel", { refused: { refusals: { items: [] } } });
+});

@@ -100,6 +100,12 @@ export class MatchIndex implements InformerHandler<GameServer> {
     return this.#byServer.get(key)?.match.names.matchUids.includes(matchUid) ?? false;
   }
 
+  /** The UIDs of the running matches that have an ID, in any fleet. */
+  uidsOf(namespace: string, matchId: string): string[] {
+    const entries = this.#byKey.get(idKey(namespace, matchLabelOf(matchId))) ?? [];
+    return Array.from(entries, ({ match }) => match.names.matchUids[0] ?? "");
+  }
+
   running(query: Query): RunningMatch[] {
     return [...(this.#byKey.get(keyOf(query)) ?? [])]
       .map(({ match }) => match)

@@ -4,6 +4,7 @@ import { Badge, Empty, PageHeader, type PageProps, Pager, showsNamespaces, When 
 import { Filter } from "../components/filter.tsx";
 import { MATCH_SORTS, MatchTable } from "../components/match-table.tsx";
 import { describeHour, HistoryNotice, OUTCOMES, OutcomeChart, OutcomeTotals } from "../components/outcomes.tsx";
+import { Refusals } from "../components/refusals.tsx";
 import { Unchecked } from "../components/status.tsx";
 import { formatNumber, plural } from "../format.ts";
 import { hrefWith, type Route } from "../route.ts";
@@ -101,6 +102,7 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
         )}
         <Pager page={matches} />
       </div>
+      {view.refused && <Refusals found={view.refused} frame={frame} />}
       <Unchecked text={view.unchecked} />
       <p class="muted">
         {history.until !== undefined && (
