@@ -42,5 +42,6 @@ func (game *game) follow(ctx context.Context) {
 		now := seen
 		now.aliveAt, pause = aliveAt, watchPause
 		game.seen.Store(&now)
+		game.followOwnExit(ctx, now.games)
 	}
 }

@@ -90,7 +90,13 @@ type game struct {
 	writing sync.Mutex
 	// The container was told to stop.
 	isLast bool
-	log    stopLog
+	// That, or the SDK server has ordered a stop.
+	wasAskedToStop bool
+	log            stopLog
+	// How the last game has exited by itself below a script, unless another has started since.
+	ownExit atomic.Pointer[ownExit]
+	// Locked while that script is paused.
+	pausing sync.Mutex
 	// The last known holder of the port.
 	seen atomic.Pointer[seenGame]
 	// The exit code of a game that was killed below its script during the stop.

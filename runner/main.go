@@ -173,7 +173,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 			os.Exit(code)
 		}
 		deciding, cancel := context.WithTimeout(terminating, decisionTimeout)
-		code = game.reportUnseenCode(deciding, code)
+		code = game.reportUnseenCode(deciding, game.revealCrash(deciding, code))
 		game.endOutput(code)
 		if game.isLast {
 			os.Exit(code)

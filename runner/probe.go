@@ -25,8 +25,10 @@ const (
 )
 
 // entry returns the value in a line such as "Name: value". It is empty where the kernel does not show it.
-func (p *process) entry(file, name string) string {
-	_, rest, _ := strings.Cut(p.read(file), "\n"+name+":")
+func (p *process) entry(file, name string) string { return entryIn(p.read(file), name) }
+
+func entryIn(text, name string) string {
+	_, rest, _ := strings.Cut(text, "\n"+name+":")
 	value, _, _ := strings.Cut(rest, "\n")
 	return strings.TrimSpace(value)
 }

@@ -100,14 +100,22 @@ func statFields(pid int) ([]string, func(number int) int) {
 	}
 }
 
-// zombieCode returns the exit code of a process that its parent has yet to reap, or else -1.
-func (p *process) zombieCode() int {
+// zombieStatus says how a process has ended that its parent has yet to reap.
+func (p *process) zombieStatus() (status syscall.WaitStatus, isKnown bool) {
 	fields, field := statFields(p.pid)
 	// Without permission, the kernel shows 0 in both of these fields.
 	if len(fields) < 50 || field(22) != p.startTime || (field(35) == 0 && field(52) == 0) {
+		return 0, false
+	}
+	return syscall.WaitStatus(field(52)), true
+}
+
+// zombieCode returns the exit code of such a process, or else -1.
+func (p *process) zombieCode() int {
+	status, isKnown := p.zombieStatus()
+	if !isKnown {
 		return -1
 	}
-	status := syscall.WaitStatus(field(52))
 	if status.Signaled() {
 		return codeOf(status.Signal())
 	}

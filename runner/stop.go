@@ -18,6 +18,7 @@ const (
 // stop returns when the context ends, which must be before another game starts.
 func (game *game) stop(ctx context.Context, signal syscall.Signal) {
 	s := &stopper{ctx: ctx, run: game, signal: signal}
+	game.awaitScript()
 	s.wake(descendants())
 	switch game.stopTarget {
 	case targetCommand:

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -51,6 +52,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 		}
 		// A game may finish loading before it stops. It must not be offered to players.
 		stopWatching()
+		game.wasAskedToStop = true
 		cancelStop()
 		stopping, cancel := context.WithCancel(running)
 		stoppedWith, cancelStop = signal, cancel
@@ -153,15 +155,25 @@ func (game *game) noteScript(games, all []*process) {
 
 // reportUnseenCode tells the SDK server if the code 0 is only a script's. Once the match has ended, another code replaces it.
 func (game *game) reportUnseenCode(ctx context.Context, code int) int {
-	if code != 0 || !game.hasScript.Load() || game.gameCode.Load() != nil {
+	if code != 0 || !game.hasScript.Load() || game.gameCode.Load() != nil || game.hasSucceeded() {
 		return code
 	}
-	if game.isLast {
+	ask := func(ctx context.Context) string {
+		return report(ctx, fmt.Sprintf("run=%d&codeUnseen", game.number), "hold", "stop", "exit")
+	}
+	order := ""
+	if !game.isLast {
+		order = ask(ctx)
+	}
+	// The container's stop can also begin during that wait, as after the game has called Shutdown().
+	isTerminating := game.isLast || errors.Is(ctx.Err(), context.Canceled)
+	if order == "" && isTerminating {
 		brief, cancel := context.WithTimeout(context.Background(), answerTimeout)
 		defer cancel()
-		ctx = brief
+		order = ask(brief)
 	}
-	if report(ctx, fmt.Sprintf("run=%d&codeUnseen", game.number), "hold", "stop", "exit") == "stop" {
+	// After a request to stop, the code 0 would count as a clean stop. So a silent SDK server does not leave it in place.
+	if order == "stop" || (order == "" && (isTerminating || game.wasAskedToStop)) {
 		return exitCodeLost
 	}
 	return code

@@ -57,6 +57,7 @@ func (game *game) watch(ctx context.Context) bool {
 		game.noteGames(games)
 		game.noteScript(games, known)
 		checkOnce()
+		game.followOwnExit(ctx, games)
 		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, encode(tcp), encode(udp))) == "hold"
 	}
 	debug.FreeOSMemory()
@@ -128,6 +129,7 @@ func (game *game) untilLost(ctx context.Context, games, known []*process, protoc
 		// The holder of an open port may be hidden, as after a change of user.
 		if games = mainAmong(listenersAmong(all, game.port), all); len(games) > 0 || len(socketEntries(game.port, protocols...)) > 0 {
 			game.noteGames(games)
+			game.followOwnExit(ctx, games)
 			missing, idle, worked, wasIdle = 0, 0, 0, false
 		} else if worked < workChecks && (slices.ContainsFunc(all, follows) || launcherWorks(all)) {
 			idle, worked = 0, worked+1

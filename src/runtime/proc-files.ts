@@ -29,6 +29,8 @@ interface Stat {
   readonly stackAddress: number;
   /** Of a zombie, as a shell would report it. */
   readonly exitCode: number | undefined;
+  /** The signal that has killed a zombie. */
+  readonly exitSignal: number | undefined;
   /** Bit masks of signals. */
   readonly blocked: number;
   readonly ignored: number;
@@ -71,6 +73,7 @@ export function readStat(pid: number): Stat | undefined {
   const showsExit = state === "Z" && Boolean(field(35) || field(52));
   return {
     exitCode: showsExit ? (signal ? 128 + signal : field(52) >> 8) : undefined,
+    exitSignal: (showsExit && signal) || undefined,
     state,
     startTime,
     parent: field(4),

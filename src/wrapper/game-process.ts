@@ -33,13 +33,17 @@ import {
 import type { WrapperOptions } from "./options.ts";
 import { addToInput, copyInput, openPipes } from "./pipes.ts";
 import { hasEndedItself, isLauncher } from "./script-exit.ts";
-import type { SdkReporter } from "./sdk-reporter.ts";
+import { isInMatch, type SdkReporter } from "./sdk-reporter.ts";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 /** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
 const OUTPUT_TIMEOUT_MS = 1_000;
 /** More than a pipe and its stream hold. Beyond this, output after the exit comes from a background process. */
 const MAX_REMAINING_BYTES = 2 * 1024 * 1024;
+
+/** How long a crash below a script waits to hear whether a match is running. An SDK server can restart in that time. */
+const MATCH_QUESTION_MS = 6_000;
+const RETRY_MS = 250;
 
 export interface GameExit {
   /** 128 + n for signal n, as in a shell and in a container's status. */
@@ -128,6 +132,7 @@ export class GameProcess {
       marker: ["STADION_WRAP_ID", id],
       port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),
       target: options.stopTarget,
+      watchesOwnExit: true,
       declaredPorts: declaredPortsIn(process.env),
       onStep: (line) => sdk.reportStopStep(line),
       onWarning: (warning) => sdk.warn(warning),
@@ -152,6 +157,7 @@ export class GameProcess {
         // The game may still be saving after its launcher has exited.
         await this.#game.finish();
         stdin?.destroy();
+        if (exit.code === 0) await this.#revealCrash();
         const corrected = exitCodeAfter(exit.code, this.#game.verdict);
         resolve(corrected === exit.code ? exit : { ...this.#exit(corrected, null), isCorrected: true });
       }),
@@ -172,14 +178,15 @@ export class GameProcess {
     return this.#stopping.signal;
   }
 
-  /** After the exit: the game's own code, if a stop has seen it below a script. */
+  /** After the exit: the game's own code, if a stop has seen it below a script, or if it has crashed there. */
   get gameCode(): number | undefined {
     return this.#game.verdict.gameCode;
   }
 
   /** After the exit: whether there is no stop target, and a script has hidden the game's own code. */
   get isCodeUnseen(): boolean {
-    return !this.#options.stopTarget && isGameCodeUnseen(this.#game.verdict, this.#game.seen, this.#sighting);
+    if (this.#options.stopTarget || this.#game.ownExit?.hasSucceeded) return false;
+    return isGameCodeUnseen(this.#game.verdict, this.#game.seen, this.#sighting);
   }
 
   /** Call before the server is reported as ready. */
@@ -203,6 +210,7 @@ export class GameProcess {
       onGameExited: this.#options.readyOnPort ? () => this.#sdk.reportGameExit(signal) : undefined,
       onGameSeen: (games: readonly ProcessIdentity[]) => {
         this.#seen = games;
+        this.#game.ownExit?.follow(games);
       },
       tree: this.#game,
       port,
@@ -240,6 +248,17 @@ export class GameProcess {
     if (this.#game.steps.length > 0) console.error();
     for (const line of this.#game.steps) this.#log(line);
     await this.#sdk.flush();
+  }
+
+  /** Overrules a script's code 0 if a fault has killed its game, and the match is still running. */
+  async #revealCrash(): Promise<void> {
+    const code = this.#game.ownExit?.faultCode;
+    if (!code || this.isStopping || this.#options.normalExitCodes?.includes(code)) return;
+    const patience = AbortSignal.timeout(MATCH_QUESTION_MS);
+    const read = () => this.#sdk.gameServer(patience).catch(() => undefined);
+    let server = await read();
+    while (!server && !patience.aborted) server = await systemClock.sleep(RETRY_MS).then(read);
+    if (server && isInMatch(server)) this.#game.verdict = { gameCode: code, killedWith: code };
   }
 
   #handle(signal: NodeJS.Signals): void {

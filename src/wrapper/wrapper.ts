@@ -54,6 +54,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   const players = queries?.watchPlayers(options, sdk, log, game.stopping);
   const report = (error: Error): unknown => signal.aborted || error === game.stopping.reason || log(error.message);
   let wasReady = false;
+  let hasSdkServer = false;
   const followGame = async (): Promise<void> => {
     if (readyOnLog) await waitForLine(game.output, readyOnLog);
     if (port) await waitForPort({ port, protocol, family: game.family, foreign, log, signal });
@@ -66,6 +67,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
     wasReady = true;
     game.noteReady();
     await sdk.ready(signal);
+    hasSdkServer = true;
     log("the server is Ready");
     players?.follow().catch(report);
     // A game that is still starting may not have installed its signal handler.
@@ -81,10 +83,12 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   // A failed container could be seen before the Shutdown, and would count as a crash.
   const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
   let isCodeLost = false;
+  let mustShow: boolean | undefined;
   const reportUnseenCode = async (): Promise<boolean> => {
-    if (!isNormal || !game.isCodeUnseen || isCodeLost) return true;
-    const mustShow = await sdk.reportUnseenCode();
-    isCodeLost = mustShow === true;
+    if (!isNormal || !game.isCodeUnseen || mustShow) return true;
+    mustShow = await sdk.reportUnseenCode();
+    // After a request to stop, the code 0 would count as a clean stop. So a silent SDK server does not leave it in place.
+    isCodeLost = mustShow ?? (game.isStopping && hasSdkServer);
     return mustShow !== undefined;
   };
   if (wasReady && exit.cause !== "Crashed") await sdk.shutdown(isCutShort ? isInMatch : undefined, reportUnseenCode);

@@ -1,7 +1,7 @@
 /** The game of the table. It notes what happens to it in the file `events`. Like many games, it quits unsaved if it is asked twice. */
 import { spawn, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
-import { appendFileSync, openSync, readdirSync, statSync, writeSync } from "node:fs";
+import { appendFileSync, openSync, readdirSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { parseArgs } from "node:util";
 
 const { values: flags } = parseArgs({ strict: false });
@@ -83,6 +83,11 @@ const actions = {
   leave: () => process.exit(0),
   quit: () => stop("quit"),
   suspend,
+  139: () => process.exit(139),
+  ...Object.fromEntries(["SIGSEGV", "SIGABRT", "SIGKILL"].map((name) => [name, () => process.kill(process.pid, name)])),
   close: () => socket.close(() => flags.reopen && setTimeout(listen, 11_000)),
 };
-socket.on("message", (text, { port, address }) => socket.send("ok", port, address, () => actions[text]?.()));
+socket.on("message", (text, { port, address }) => {
+  if (`${text}` === "parent") writeFileSync("parent", `${process.ppid}`);
+  socket.send("ok", port, address, () => actions[text]?.());
+});

@@ -11,8 +11,10 @@ interface Case {
   readonly script: string;
   readonly shell?: "bash";
   readonly stopTarget?: "Command" | "Game";
-  /** The game crashes in its match. By default, a backend ends the match. */
-  readonly crashes?: true;
+  /** How the game exits in its match. By default, a backend ends the match. */
+  readonly exit?: "crash" | "finish" | "SIGSEGV";
+  /** Only the runner and the wrapper see that exit. The local node agent does not. */
+  readonly needsPause?: true;
   /** As from `endOfMatch`. */
   readonly end: string;
   readonly skipsSteps?: true;
@@ -24,7 +26,21 @@ const TRAP = "trap 'kill $!; wait; exit 0' TERM\n./game & wait";
 const WITH_PORT = ["/bin/sh", "-c", '[ "$PORT" ] || export PORT=7654; exec "$@"', "sh"];
 
 const CASES: readonly Case[] = [
-  { name: "a crash above a last line", script: "./game\necho Ended", crashes: true, end: "Completed Unknown 198" },
+  { name: "a crash above a last line", script: "./game\necho Ended", exit: "crash", end: "Completed Unknown 198" },
+  {
+    name: "a fault above a last line",
+    script: "./game\necho Ended",
+    exit: "SIGSEGV",
+    needsPause: true,
+    end: "Failed None",
+  },
+  {
+    name: "an exit above a last line",
+    script: "./game\necho Ended",
+    exit: "finish",
+    needsPause: true,
+    end: "Completed Clean",
+  },
   { name: "a save above a last line", script: "./game\necho Ended", end: "Completed Clean" },
   {
     name: "a failed save above a trap on EXIT",
@@ -71,7 +87,10 @@ export async function endOfMatch({ flags }: ClusterOptions, fleet: string, match
 /** `wrapper` is the wrapper's command in that cluster. */
 export function playScriptStops(cluster: ClusterOptions, wrapper: readonly string[]): void {
   const setups = ["launch", "launch and reuse", "the wrapper", "the wrapper and reuse"];
-  const rows = CASES.flatMap((each) => setups.map((setup) => ({ ...each, setup })));
+  const isLocal = cluster.flags.includes("--data-dir");
+  const rows = CASES.flatMap((each) => setups.map((setup) => ({ ...each, setup }))).filter(
+    ({ needsPause, setup }) => !(needsPause && isLocal && setup.includes("launch")),
+  );
   test.concurrent.for(rows)("$name, with $setup, ends as $end", async (row, { expect }) => {
     await using cleanup = new AsyncDisposableStack();
     const { script, shell, stopTarget, setup } = row;
@@ -85,14 +104,14 @@ export function playScriptStops(cluster: ClusterOptions, wrapper: readonly strin
     };
     const fleet = await applyFleet(cluster, { name: "", script, folder, command, graceSeconds: 30, spec }, cleanup);
     const { address } = await allocate(cluster, fleet, fleet);
-    if (row.crashes) await askUdp(address, "crash");
+    if (row.exit) await askUdp(address, row.exit);
     else await stadionOn(cluster, `match end ${fleet} --fleet ${fleet}`);
     expect(await endOfMatch(cluster, fleet, fleet)).toBe(row.end);
     await eventually(async () => {
       const why = await stadionOn(cluster, `why --match-id ${fleet} --fleet ${fleet}`);
       expect(/Warning: .*step after the game/.test(why), why).toBe(row.skipsSteps === true);
       // Kubernetes deletes a Pod's log with the Pod.
-      if (row.skipsSteps && cluster.flags.includes("--data-dir"))
+      if (row.skipsSteps && isLocal)
         expect(await stadionOn(cluster, `logs --match-id ${fleet} --fleet ${fleet}`)).toMatch(/ending "sh" .* skips/);
     });
   });

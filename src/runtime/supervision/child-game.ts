@@ -6,6 +6,7 @@ import { exitCodeOf, sendSignal } from "../processes.ts";
 import type { SeenGame } from "./decide-guessed-stop.ts";
 import { entryOf } from "./decide-roles.ts";
 import { followGame } from "./follow-game.ts";
+import { OwnExitWatch } from "./own-exit.ts";
 import { membersOf, type ProcessTree } from "./process-tree.ts";
 import { stopGame } from "./stop-game.ts";
 import type { StopOptions, StopRequest, StopVerdict } from "./stop-request.ts";
@@ -15,10 +16,14 @@ interface ChildGameOptions
     Pick<StopRequest, "port" | "declaredPorts" | "target"> {
   /** A variable that only this game's processes have, and its value. */
   readonly marker: readonly [string, string];
+  /** Whether to learn how a game below a script exits by itself. That pauses the script. */
+  readonly watchesOwnExit?: boolean;
 }
 
 export class ChildGame implements ProcessTree {
   verdict: StopVerdict = {};
+  /** Undefined with a stop target, or without a port. */
+  readonly ownExit: OwnExitWatch | undefined;
   readonly #child: ChildProcess;
   readonly #options: ChildGameOptions;
   /** Signals that need not mean a stop, and whether the whole process group has had each. */
@@ -33,12 +38,15 @@ export class ChildGame implements ProcessTree {
     this.#child = child;
     this.#options = options;
     const { port, target, clock } = options;
-    if (port && !target)
-      void followGame({ tree: this, port, clock, signal: this.#playing.signal, onSeen: this.#onSeen });
+    if (!port || target) return;
+    const following = { tree: this, port, clock, signal: this.#playing.signal };
+    if (options.watchesOwnExit) this.ownExit = new OwnExitWatch(following);
+    void followGame({ ...following, onSeen: this.#onSeen });
   }
 
   readonly #onSeen = (seen: SeenGame): void => {
     this.#seen = seen;
+    this.ownExit?.follow(seen.games);
   };
 
   /** For the end of the game's log: the steps of a stop that has a target, or has skipped a script's steps. */
@@ -87,7 +95,8 @@ export class ChildGame implements ProcessTree {
       this.verdict = { ...this.verdict, ...part };
     };
     const own = { tree: this, asked, seen: this.#seen, onSeen: this.#onSeen, onStep, onVerdict, onWarning };
-    this.#stops.set(kind, stopGame(complete, { ...this.#options, ...own }));
+    const begin = (): Promise<void> => stopGame(complete, { ...this.#options, ...own });
+    this.#stops.set(kind, this.ownExit?.pause?.then(begin) ?? begin());
     return true;
   }
 

@@ -158,7 +158,7 @@ test("a script that exits normally after a stop has not completed its match", { 
 test.for<[string, (response: ServerResponse, attempt: number) => unknown, number]>([
   ["refused at first", (response, attempt) => response.end(attempt > 1 ? "stop" : "wait"), 198],
   ["unanswered at first", (response, attempt) => attempt > 1 && response.end("stop"), 198],
-  ["always refused", (response) => response.end("wait"), 0],
+  ["always refused", (response) => response.end("wait"), 198],
 ])("a report of a hidden exit code that is %s is repeated before Shutdown", async ([, respond, code]) => {
   let attempts = 0;
   intercept = (path, response) => path.endsWith("&codeUnseen") && [respond(response, ++attempts)];
@@ -171,6 +171,17 @@ test.for<[string, (response: ServerResponse, attempt: number) => unknown, number
   expect(await wrapper.ended).toMatchObject({ code });
   expect(attempts).toBeGreaterThan(1);
   expect(lifecycle().at(-1)).toBe("/shutdown");
+});
+
+test("keeps a script's code 0 after a stop if it has never had an SDK server", { tags: "slow" }, async () => {
+  const port = String(await freePort());
+  const game = `"${process.execPath}" -e 'net.createServer().listen(${port}, "127.0.0.1")'`;
+  const script = `trap 'kill $!; wait; exit 0' TERM; ${game} & wait`;
+  const noSdk = { env: { AGONES_SDK_HTTP_PORT: String(await freePort()) } };
+  await using wrapper = wrap([`--ready-on-port=${port}`, "--protocol=TCP", ...shell(script)], undefined, noSdk);
+  await wrapper.prints(/\/ready .* failed/);
+  wrapper.signal("SIGTERM");
+  expect(await wrapper.ended).toMatchObject({ code: 0 });
 });
 
 test.for([

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { ReportRun } from "#api/core/supervision.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import type { ContainerEnd, LiveContainer } from "../container-runtime.ts";
-import { awaitLaunch } from "./supervise.ts";
+import { awaitLaunch, supervise } from "./supervise.ts";
 
 /** An idle container whose process takes 100 ms to start, and never exits. */
 function open(report: ReportRun) {
@@ -45,4 +45,21 @@ test("a stop during the launch is announced, and reaches the process once even i
   container.stop();
   await clock.advance(1000);
   expect(calls).toEqual(["start", "stop"]);
+});
+
+test("a script's code 0 is no clean stop merely because the handler is silent", async () => {
+  const clock = new FakeClock();
+  const { promise: ended, resolve } = Promise.withResolvers<ContainerEnd>();
+  const stop = () => resolve({ exitCode: 0, reason: "Completed", finishedAt: clock.now(), isCodeUnseen: true });
+  const supervision = {
+    run: 1,
+    graceMs: 30_000,
+    handler: () => undefined,
+    detached: new AbortController().signal,
+    clock,
+  };
+  const container = supervise({ id: "", ended, stop, kill: () => {} }, supervision);
+  container.stop();
+  await clock.advance(10_000);
+  expect((await container.ended).exitCode).toBe(198);
 });

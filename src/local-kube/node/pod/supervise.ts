@@ -110,6 +110,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
   if (port)
     reportPort(live, { run, port }, AbortSignal.any([stopping.signal, halted.signal, exited.signal]), supervision);
   let cancelKill = (): void => {};
+  let isTerminating = false;
   void orderAfterHolds({ run }, exited.signal, supervision).then((order) => {
     if (order !== "stop") return;
     stop();
@@ -120,7 +121,9 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     cancelKill();
     await live.killStrays?.();
     const cancel = clock.after(DECISION_MS, () => halted.abort());
-    const isLost = isCodeUnseen && (await reportUnseenCode(run, halted.signal, supervision)) === "stop";
+    const answer = isCodeUnseen ? await reportUnseenCode(run, halted.signal, supervision) : "hold";
+    // After a request to stop, the code 0 would count as a clean stop. So a silent handler does not leave it in place.
+    const isLost = answer === "stop" || (answer === undefined && (isTerminating || stopping.signal.aborted));
     const end = isLost ? { ...own, exitCode: EXIT_CODE_LOST, reason: "Error" } : own;
     const order = await orderFor({ run, exitCode: end.exitCode }, halted.signal, supervision);
     cancel();
@@ -130,6 +133,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
   };
   // Many games then call Shutdown, which would look like the end of a match.
   const terminate = (): void => {
+    isTerminating = true;
     const announced = new AbortController();
     announced.signal.addEventListener("abort", stop);
     const cancel = clock.after(ANNOUNCE_MS, () => announced.abort());
