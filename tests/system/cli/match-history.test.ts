@@ -2,8 +2,9 @@
  * The history of matches on the local cluster. With `UPGRADE_FROM`, the path of the last release's clone, that release runs in between.
  * @module-tag slow
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { agentSocket } from "#local/connection.ts";
 import { createAgentClient } from "#local-kube/node/agent-client.ts";
@@ -11,7 +12,7 @@ import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { Cluster, STADION } from "#tests/process-harness/cluster.ts";
 import { fleet } from "#tests/process-harness/manifests.ts";
 import { endedIn, expectThreeEnds, playThreeEnds } from "#tests/process-harness/match-history.ts";
-import { soon, TALKING_GAME } from "#tests/process-harness/match-logs.ts";
+import { MatchTools, soon, TALKING_GAME } from "#tests/process-harness/match-logs.ts";
 
 const { UPGRADE_FROM } = process.env;
 
@@ -56,6 +57,30 @@ test("ends outlive a restart, a rollback and a restore, until the history is tur
     expect(await endedIn(start, "arena")).toMatchObject({ matches: [], totals: { atLeast: true } }),
   );
 }, 120_000);
+
+test("the totals say at least while a game is saving", async () => {
+  const { cluster, start } = open();
+  await cluster.start("--no-quick-start");
+  const saved = join(cluster.home, "saved");
+  const script = `trap 'kill $!; until [ -e "$2" ]; do sleep 0.1; done; exit 0' TERM; "$0" "$1" & wait`;
+  await cluster.stadion(["images", "add", "slow", "--", "sh", "-c", script, process.execPath, TALKING_GAME, saved]);
+  await cluster.stadion("apply -f -", { input: fleet("arena", { image: "slow", health: { disabled: true } }) });
+  const tools = new MatchTools(start, "arena");
+  // The period begins after the history does, so it has no gap.
+  await sleep(1500);
+  const from = Date.now();
+  const totals = async () =>
+    (await endedIn(start, "arena", `--since=${Math.ceil((Date.now() - from) / 1000)}s`)).totals;
+  const play = async (matchId: string) => tools.play(matchId).then(() => tools.end(matchId));
+  writeFileSync(saved, "");
+  await play("first");
+  await soon(async () => expect(await totals()).toMatchObject({ matches: 1, atLeast: false }));
+  rmSync(saved);
+  await play("second");
+  expect(await totals()).toMatchObject({ matches: 1, atLeast: true });
+  writeFileSync(saved, "");
+  await soon(async () => expect(await totals()).toMatchObject({ matches: 2, atLeast: false }));
+});
 
 test("the stored samples are listed whole", async () => {
   const { cluster, start } = open();
