@@ -3,6 +3,7 @@ import type { Event } from "#api/core/event.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { totalsOf } from "#diagnosis/ends/match-history.ts";
+import { hasUnlistedEnd } from "#diagnosis/ends/unlisted-ends.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
@@ -30,12 +31,16 @@ export function matchesView(context: ViewContext): MatchesView {
   const fleets = new Set(cache.fleets.in(namespace).map((each) => refOf(each).name));
   for (const { row } of all) fleets.add(row.fleet);
   const { unchecked } = cache.ends.matches;
+  const listed = new Set(all.map(({ row }) => row.uid));
+  const wanted = { since: periodOf(query, now).from ?? 0, fleet };
+  const isBehind =
+    !!cache.checks.storeFailure || hasUnlistedEnd(cache.servers.in(namespace), (uid) => listed.has(uid), wanted);
   return {
     type: "matches",
     matches: paginate(sorted(rows, query.sort), page),
     running: rows.length - ended.length,
     refused: findRefusals(context),
-    totals: totalsOf(ended, selected.length > 0 || !!history.missing),
+    totals: totalsOf(ended, isBehind || selected.length > 0 || !!history.missing),
     hours: hoursOf(all, fleet, history.missing ? [{ to: Infinity }] : gaps, now),
     history: { ...history, gaps: paginate(selected, 1, MAX_GAPS) },
     fleets: [...fleets].filter(Boolean).sort().slice(0, MAX_CHOICES),

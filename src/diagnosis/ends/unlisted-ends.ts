@@ -1,6 +1,8 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { hasEnded } from "#rules/endings/classify.ts";
 import type { EndedMatch } from "#rules/match/decide-match.ts";
+import { storedEnd } from "#rules/match/end-time.ts";
 import { isKeptInHistory, shownEnds } from "#rules/match/shown-ends.ts";
 import type { HistoryFilter } from "./match-history.ts";
 
@@ -17,7 +19,10 @@ export function hasUnlistedEnd(
     endedAt >= since && !names.matchUids.some(isListed);
   return servers.some((server) => {
     if (!isKeptInHistory(server) || (fleet && server.metadata.labels?.[FLEET_LABEL] !== fleet)) return false;
+    // The dashboard asks for each frame, and most servers need no closer look.
+    const stored = storedEnd(server);
+    if (!hasEnded(server) && (!stored || stored.time < since || isListed(stored.matchUid))) return false;
     const { ends, undecided } = shownEnds(server, since);
-    return (undecided !== undefined && !isListed(undecided)) || ends.some(isUnlisted);
+    return undecided !== undefined || ends.some(isUnlisted);
   });
 }
