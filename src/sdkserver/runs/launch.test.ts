@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
 import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
-import { placeholderOf, type RunOrder, type RunReport } from "#api/core/supervision.ts";
+import { placeholderOf, type RunOrder, type RunReport, WRONG_FAMILY_ANNOTATION } from "#api/core/supervision.ts";
 import { hasTestPinged, isLaunching } from "#rules/gameserver/launch.ts";
 import { restartsSlowly } from "#rules/gameserver/reuse.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
@@ -157,6 +157,15 @@ test("a test run gets that warning too, and goes on", async () => {
     expect(server.recorder.events.filter(({ reason }) => reason === "SDKChangeDropped")).toHaveLength(count);
   }
   expect(await server.report({ run: 0 })).toBe("hold");
+});
+
+test("a game in the wrong IP family is marked for its server's life, with one event", async () => {
+  const server = await launched({ readyOnPort: "game" });
+  for (const _ of [1, 2]) expect(await server.report({ run: 1, ipv4Only: true })).toBe("hold");
+  await server.pass();
+  expect(server.stored.metadata.annotations?.[WRONG_FAMILY_ANNOTATION]).toBe("IPv4");
+  expect(server.stored.status?.state).toBe("Allocated");
+  expect(server.recorder.events.filter(({ reason }) => reason === "PortNotReachable")).toHaveLength(1);
 });
 
 test("a game that exits below its launcher causes one event in each match, unless it is soon back", async () => {

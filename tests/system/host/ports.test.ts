@@ -103,4 +103,15 @@ describe.runIf(process.platform === "linux")("on a range of four ports", () => {
     await eventually(async () => expect(await cluster.stadion("get events")).toContain("PortNotReachable"));
     expect((await run("127.0.0.2")).err).not.toContain("Players are sent");
   });
+
+  test("a game that refuses IPv4 is Ready, with a warning", { tags: "full" }, async () => {
+    const game = 'dgram.createSocket({ type: "udp6", ipv6Only: true }).bind(Number(process.env.PORT))';
+    await cluster.stadion(["run", "--name", "six", "--ready-on-port", "--", process.execPath, "--eval", game]);
+    removeLater("fleet six");
+    const [server] = await cluster.servers("six", 1);
+    const warning = /^Warning: .*listens only on IPv6/m;
+    await eventually(async () => expect(await cluster.stadion(`why ${server?.metadata.name}`)).toMatch(warning));
+    for (const command of ["status", "why six"])
+      expect((await cluster.stadion(command)).match(/listens only on IPv6/g)).toHaveLength(1);
+  });
 });
