@@ -16,6 +16,8 @@ const (
 	maxBackoff      = time.Second
 	maxMessageBytes = 16 << 20
 
+	// A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+	startTime = 5 * time.Second
 	// A connection routed to a replaced SDK server gets no reply, so it is abandoned early and retried.
 	dialTimeout = 2 * time.Second
 )
@@ -28,13 +30,14 @@ type transport struct {
 	ctx     context.Context // Ends when the SDK is closed.
 	baseURL string
 	timeout time.Duration
+	created time.Time
 	http    http.RoundTripper
 }
 
 func newTransport(ctx context.Context, address string, timeout time.Duration) *transport {
 	dial := (&net.Dialer{Timeout: dialTimeout}).DialContext
 	// Connections are not reused: a write that failed on a stale one could not safely be resent.
-	return &transport{ctx, "http://" + address, timeout, &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	return &transport{ctx, "http://" + address, timeout, time.Now(), &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 }
 
 // send makes a call whose response has no content.
@@ -71,6 +74,9 @@ func (t *transport) call(timeout time.Duration, method, path string, body fields
 		transient := err.Code == CodeUnavailable || err.Code == CodeResourceExhausted
 		if retry := err.unsent || (repeatable && transient); !retry {
 			return err
+		}
+		if err.unsent && time.Since(t.created) < startTime {
+			delay = minBackoff
 		}
 		lastError = err.Message
 	}

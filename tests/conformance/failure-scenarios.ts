@@ -62,6 +62,21 @@ export const FAILURE_SCENARIOS: Readonly<Record<string, FailureScenario>> = {
     expect(server.requests).toHaveLength(4);
   },
 
+  async "connect does not back off while the SDK server starts"(server, start) {
+    // Delays that double from 50 ms to 1 s would put no attempt between 1.55 and 2.55 s. A stall can cost a round.
+    await eventually(async () => {
+      const reopened = Promise.withResolvers<void>();
+      server.script(async () => {
+        await server.close();
+        await sleep(1700);
+        reopened.resolve(server.listen());
+      });
+      await start()
+        .connect({ connectMs: 2500 })
+        .finally(() => reopened.promise);
+    });
+  },
+
   async "connect gives up at its deadline"(server, start) {
     await server.close();
     await expectCode(start().connect({ connectMs: 300 }), DEADLINE_EXCEEDED, UNAVAILABLE);

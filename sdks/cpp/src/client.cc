@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kMinBackoff(50);
 constexpr std::chrono::milliseconds kMaxBackoff(1000);
+// A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+constexpr std::chrono::seconds kStartTime(5);
 
 std::string Environment(const char* name, const char* fallback) {
   const char* value = std::getenv(name);
@@ -75,6 +77,7 @@ Status Client::Send(const HttpRequest& request, Response* response) const {
     Response ignored;
     if (status.ok()) return DecodeResponse(result.body, response != nullptr ? *response : ignored);
     if (!CanRetry(request, result)) return status;
+    if (!result.sent && Clock::now() - created_ < kStartTime) backoff = kMinBackoff;
     lifetime.Wait(std::min(Deadline(backoff), request.deadline), [] { return false; });
     if (Clock::now() >= request.deadline) return status;
   }

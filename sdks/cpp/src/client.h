@@ -30,6 +30,7 @@ class Client {
   std::string host_;
   int port_ = 0;
   Status configuration_;
+  Clock::time_point created_ = Clock::now();
 };
 
 }  // namespace agones::internal

@@ -1,5 +1,6 @@
 #nullable enable
 using System;
+using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
 using Agones.Dev.Sdk;
@@ -11,6 +12,9 @@ namespace Agones
     {
         private const int MinBackoffMs = 50;
         private const int MaxBackoffMs = 1000;
+        // A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+        private const int StartMs = 5000;
+        private readonly Stopwatch age = Stopwatch.StartNew();
         private readonly CancellationTokenSource lifetime;
 
         public Client(CancellationToken token) => lifetime = CancellationTokenSource.CreateLinkedTokenSource(token);
@@ -108,6 +112,7 @@ namespace Agones
                 }
                 catch (RpcException error) when (error.Unsent || (idempotent && error.Transient))
                 {
+                    if (error.Unsent && age.ElapsedMilliseconds < StartMs) backoffMs = MinBackoffMs;
                     var remainingMs = deadline.RemainingMs;
                     Deadline.Sleep(Math.Min(backoffMs, remainingMs), deadline.Token);
                     if (remainingMs <= backoffMs) throw;

@@ -7,6 +7,8 @@ import { type Fields, object, parse } from "./fields.ts";
 
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1000;
+/** A sidecar starts together with its game. For this long, a failed connection causes no back-off. */
+const START_MS = 5000;
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 const KEEP_ALIVE_MS = 15_000;
 /** A connection routed to a replaced SDK server gets no reply, so it is abandoned early and retried. */
@@ -24,6 +26,7 @@ export class Transport {
   readonly #host: string;
   readonly #port: number;
   readonly #timeoutMs: number;
+  readonly #created = performance.now();
   readonly #closed = new AbortController();
 
   constructor(host: string, port: number, timeoutMs: number) {
@@ -56,6 +59,7 @@ export class Transport {
           const error = toSdkError(cause);
           const isTransient = error.code === Code.UNAVAILABLE || error.code === Code.RESOURCE_EXHAUSTED;
           if (!(error instanceof ConnectError || (isRepeatable && isTransient))) throw error;
+          if (error instanceof ConnectError && performance.now() - this.#created < START_MS) delay = MIN_BACKOFF_MS;
           lastError = error.details;
         }
       }

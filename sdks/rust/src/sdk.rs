@@ -9,6 +9,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 use crate::alpha::Alpha;
 use crate::beta::Beta;
@@ -71,6 +72,7 @@ impl Sdk {
             port: options.port.map_or_else(default_port, Ok)?,
             timeout: options.request_timeout.unwrap_or(Duration::from_secs(15)),
             keep_alive: options.keep_alive.unwrap_or(Duration::from_secs(15)),
+            created: Instant::now(),
             shutting_down: false.into(),
         });
         let limit = options.connect_timeout.unwrap_or(Duration::from_secs(30));

@@ -14,13 +14,15 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::errors::{Error, RESOURCE_EXHAUSTED, Result, RpcStatus, UNAVAILABLE, UNKNOWN};
 use crate::json::decode;
 
 pub const MIN_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
+/// A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+const START_TIME: Duration = Duration::from_secs(5);
 /// A connection routed to a replaced SDK server gets no reply, so it is abandoned and retried.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_MESSAGE_BYTES: usize = 16 << 20;
@@ -31,6 +33,7 @@ pub struct Transport {
     pub port: u16,
     pub timeout: Duration,
     pub keep_alive: Duration,
+    pub created: Instant,
     pub shutting_down: AtomicBool,
 }
 
@@ -71,7 +74,12 @@ impl Transport {
             let mut delay = MIN_BACKOFF;
             loop {
                 last_error = Some(match self.connect().await {
-                    Err(error) => error,
+                    Err(error) => {
+                        if self.created.elapsed() < START_TIME {
+                            delay = MIN_BACKOFF;
+                        }
+                        error
+                    }
                     Ok(connection) => match connection.fetch(&method, path, body.as_ref()).await {
                         Err(error) if repeatable && error.is_transient() => error,
                         result => return result,

@@ -10,6 +10,8 @@ const Result := preload("result.gd")
 
 const MIN_BACKOFF := 0.05
 const MAX_BACKOFF := 1.0
+## A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+const START_TIME := 5.0
 ## A connection that is routed to a replaced SDK server gets no reply, so it is given up early.
 const DIAL_TIMEOUT := 2.0
 ## A longer frame counts as this long, so that loading a level uses up no call's deadline.
@@ -75,6 +77,8 @@ func request(
 		if exchange.is_sent and not (is_transient and (is_read or path == "/health")):
 			return outcome
 		reason = outcome.message
+		if not exchange.is_sent and now < START_TIME:
+			delay = MIN_BACKOFF
 		var retry_at := minf(now + delay, deadline)
 		while now < retry_at:
 			await ticked

@@ -14,6 +14,8 @@ from .errors import Code, SdkError
 
 MIN_BACKOFF = 0.05
 MAX_BACKOFF = 1.0
+# A sidecar starts together with its game. For this long, a failed connection causes no back-off.
+START_SECONDS = 5.0
 KEEP_ALIVE_SECONDS = 15
 # A connection routed to a replaced SDK server gets no reply, so it is abandoned early and retried.
 DIAL_TIMEOUT = 2.0
@@ -53,6 +55,7 @@ class Transport:
         self._host = host
         self._port = port
         self._timeout = timeout
+        self._created = time.monotonic()
         self._operations: set[Operation] = set()
         self.closed = False
 
@@ -77,6 +80,8 @@ class Transport:
                     transient = error.code in TRANSIENT_STATUSES.values()
                     if not (isinstance(error, _ConnectError) or (repeatable and transient)):
                         raise
+                    if isinstance(error, _ConnectError) and time.monotonic() - self._created < START_SECONDS:
+                        delay = MIN_BACKOFF
                     operation.cancelled.wait(min(delay, deadline - time.monotonic()))
                     if time.monotonic() >= deadline:
                         raise SdkError(Code.DEADLINE_EXCEEDED, f"{method} {path} timed out: {error.details}") from error

@@ -162,6 +162,12 @@ void FAgonesClient::Complete(FAgonesPendingCall& Call) const
 	Call.Attempt.Reset();
 	if ((HttpStatus == 0 || HttpStatus == 429 || HttpStatus == 503) && (Call.bProbing || Call.IsIdempotent()))
 	{
+		// A sidecar starts together with its game. For the first seconds, a failed connection causes no back-off.
+		constexpr double StartSeconds = 5;
+		if (HttpStatus == 0 && Now < StartSeconds)
+		{
+			Call.Backoff = FAgonesBackoff();
+		}
 		Call.Backoff.Fail(Now);
 	}
 	else if (Call.bProbing)
