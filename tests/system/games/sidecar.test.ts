@@ -225,7 +225,9 @@ test("connections made while it loads are served in their order, without the API
   expect(await unknown.response).toMatch(/^HTTP\/1.1 404/);
   proxy.restore();
   for (const { response } of labels) expect(await response).toMatch(/^HTTP\/1.1 200/);
-  await eventually(async () => expect((await server("loading")).metadata.labels?.["agones.dev/sdk-order"]).toBe("last"));
+  await eventually(async () =>
+    expect((await server("loading")).metadata.labels?.["agones.dev/sdk-order"]).toBe("last"),
+  );
   expect(await program.ports()).toMatchObject({ grpcPort, httpPort });
 });
 
