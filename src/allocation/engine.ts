@@ -41,6 +41,7 @@ import { DemandPublisher } from "./report/demand-publisher.ts";
 import { RefusalPublisher } from "./report/refusal-publisher.ts";
 import { AllocationCache } from "./select/allocation-cache.ts";
 import { CandidateIndex } from "./select/candidate-index.ts";
+import { ClosedSets } from "./select/closed-sets.ts";
 import { PrivateSkips } from "./select/private-skips.ts";
 import { compileSelectors } from "./select/select.ts";
 import { suspectNodes } from "./select/suspect-nodes.ts";
@@ -70,6 +71,8 @@ export interface EngineOptions extends WasmHostOptions {
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready" | "lister">;
   /** The sets whose allocation weight is followed. Without it, all versions are treated alike. */
   readonly weightedSets?: Pick<Informer<GameServerSet>, "addHandler">;
+  /** Must include the sets that are closed. */
+  readonly closedSets?: Pick<Informer<GameServerSet>, "addHandler">;
   /** Refusals are reported where an autoscaler has an adaptive buffer. Without it, none are. */
   readonly autoscalers?: Pick<Informer<FleetAutoscaler>, "addHandler">;
   readonly nodeCounts: NodeCounts;
@@ -119,9 +122,11 @@ export class AllocationEngine {
     const ties = options.replicated ? new TieBreaker(replica) : undefined;
     const index = new CandidateIndex({ nodes: nodeCounts.counts, tieRank: ties?.rank });
     const weights = new VersionWeights(random);
-    const cache = new AllocationCache(index, (server) =>
-      eligibilityOf(server, nodeCounts.availabilityOf(server.status?.nodeName ?? ""), weights.setOf(server)),
-    );
+    const closed = new ClosedSets();
+    const cache = new AllocationCache(index, (server) => {
+      const node = nodeCounts.availabilityOf(server.status?.nodeName ?? "");
+      return eligibilityOf(server, node, closed.setOf(server) ?? weights.setOf(server));
+    });
     const admission = new Admission(options.maxWrites ?? DEFAULT_MAX_WRITES, clock);
     const dispatcher = new Dispatcher({
       ...options,
@@ -154,12 +159,15 @@ export class AllocationEngine {
       this.privateSkips.observe(server);
       dispatcher.advance();
     };
-    const reweigh = (set: GameServerSet, before: GameServerSet | undefined, after: GameServerSet | undefined): void => {
-      weights.replace(before, after);
-      if ((allocationWeight(before) === 0) === (allocationWeight(after) === 0)) return;
+    const setChanged = (set: GameServerSet): void => {
       cache.setChanged(set);
       dispatcher.advance();
     };
+    const reweigh = (set: GameServerSet, before: GameServerSet | undefined, after: GameServerSet | undefined): void => {
+      weights.replace(before, after);
+      if ((allocationWeight(before) === 0) !== (allocationWeight(after) === 0)) setChanged(set);
+    };
+    options.closedSets?.addHandler(closed.handler(setChanged));
     options.weightedSets?.addHandler({
       add: (set) => reweigh(set, undefined, set),
       update: (set, old) => reweigh(set, old, set),

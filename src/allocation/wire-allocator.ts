@@ -1,5 +1,5 @@
 /** Builds the engine, the caches and the pipeline of a process that allocates on Kubernetes. */
-import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
+import { ALLOCATION_WEIGHT_LABEL, CLOSED_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -40,6 +40,7 @@ export function wireAllocator(
   });
   const nodes = createInformer(client, NODES, { ...cache, transform: trimNode });
   const weightedSets = createInformer(client, GAMESERVERSETS, { ...cache, labelSelector: ALLOCATION_WEIGHT_LABEL });
+  const closedSets = createInformer(client, GAMESERVERSETS, { ...cache, labelSelector: CLOSED_LABEL });
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
   // The processor serves no call that reports a stop.
   const pods = options.isProcessor ? undefined : watchStoppedPods(client, cache);
@@ -50,6 +51,7 @@ export function wireAllocator(
     client,
     gameServers,
     weightedSets,
+    closedSets,
     autoscalers,
     nodeCounts,
     maxWrites,
@@ -67,11 +69,11 @@ export function wireAllocator(
   const { runnables, ...allocator } = pipelineToEngine(engine, { ...options, gameServers, pods }, restores);
   // Readiness does not depend on these, so that an account that may not list them can still allocate.
   const optional: Runnable[] = [
-    {
-      name: weightedSets.name,
-      run: (signal) => weightedSets.run(signal),
-      ready: () => Promise.race([weightedSets.ready(), new Promise<void>((end) => clock.after(WEIGHTS_WAIT_MS, end))]),
-    },
+    ...[weightedSets, closedSets].map((sets) => ({
+      name: sets.name,
+      run: (signal: AbortSignal) => sets.run(signal),
+      ready: () => Promise.race([sets.ready(), new Promise<void>((end) => clock.after(WEIGHTS_WAIT_MS, end))]),
+    })),
     { name: autoscalers.name, run: (signal) => autoscalers.run(signal) },
     ...(pods ? [{ name: pods.name, run: (signal: AbortSignal) => pods.run(signal) }] : []),
   ];

@@ -49,6 +49,7 @@ export interface Workload {
   newGame(pod: GamePod, launch: Launch | undefined): GameProcess;
   /** Called at each commit. `server` is undefined for a deletion. */
   observe(name: string, server: GameServer | undefined, author: Role): void;
+  observeFleet?(fleet: Fleet): void;
 }
 
 export class Simulation {
@@ -199,7 +200,10 @@ export class Simulation {
       if (lease.metadata.name === CONTROLLER_LEASE) cluster.observeLease(lease);
     });
     void this.#follow<Pod>("/pods", (pod, { type }) => cluster.observePod(pod, type === "DELETED"));
-    void this.#follow<Fleet>("agones.dev/fleets", (fleet) => cluster.observeFleet(fleet));
+    void this.#follow<Fleet>("agones.dev/fleets", (fleet) => {
+      cluster.observeFleet(fleet);
+      this.workload?.observeFleet?.(fleet);
+    });
     void this.#follow<GameServerSet>("agones.dev/gameserversets", (set, { type }) =>
       cluster.observeSet(set, type === "DELETED"),
     );

@@ -30,6 +30,14 @@ export function plant({ file, from, to }: PlantedBug, source: string): string {
 }
 
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
+  "open-old-set": {
+    effect: "a waiting request takes an old server that has returned to Ready",
+    file: "src/controllers/fleet/decide-closed.ts",
+    from: 'return replicas === 0 || rollout.phase === "Complete";',
+    to: "return false;",
+    breaks: ["a complete release gives no new match the old build"],
+    likelyWith: ["release", "ready-again"],
+  },
   "stale-scale-down": {
     effect: "scale-down rereads the server, and so removes one that was just allocated",
     file: "src/controllers/gameserverset/server-requests.ts",

@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { deleteFrom } from "#api/meta/set-map.ts";
 import type { Peers } from "#rules/allocation/named-match.ts";
-import { type Eligibility, isTerminatingMatch, REACHABLE } from "#rules/gameserver/eligibility.ts";
+import { ELIGIBILITY, type Eligibility, isTerminatingMatch, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { ListedValues } from "./listed-values.ts";
 import { WorldHosts } from "./world-hosts.ts";
@@ -40,6 +40,8 @@ export class AllocationCache {
   readonly #byNode = new Map<string, Set<Entry>>();
   /** The matches on terminating nodes, also while they are being written. */
   readonly #terminating = new Set<Entry>();
+  /** The Ready servers of closed sets, which are in no index. */
+  readonly #closed = new Set<Entry>();
   /** Built for the first request that holds seats. */
   #listed: ListedValues | undefined;
 
@@ -53,10 +55,11 @@ export class AllocationCache {
     for (const entry of this.#byNode.get(node) ?? []) this.#reindex(entry);
   }
 
-  /** Call when a set has been rejected, or no longer is. */
+  /** Call when a set has been rejected or closed, or no longer is. */
   setChanged({ metadata: { namespace, name = "" } }: GameServerSet): void {
-    for (const server of [...this.index.withLabel(namespace, GAMESERVERSET_LABEL, name)])
-      this.#reindex(this.entryOf(server) as Entry);
+    const indexed = this.index.withLabel(namespace, GAMESERVERSET_LABEL, name).map((server) => this.entryOf(server));
+    const closed = this.#closed.values().filter(({ server }) => server.metadata.labels?.[GAMESERVERSET_LABEL] === name);
+    for (const entry of [...indexed, ...closed]) this.#reindex(entry as Entry);
   }
 
   entryOf({ metadata }: GameServer): Entry | undefined {
@@ -133,6 +136,8 @@ export class AllocationCache {
     const isCandidate = takesRequests(entry) && REACHABLE.includes(eligibility) && exists;
     if (exists && isTerminatingMatch(server, eligibility)) this.#terminating.add(entry);
     else this.#terminating.delete(entry);
+    if (exists && eligibility === ELIGIBILITY.closed) this.#closed.add(entry);
+    else this.#closed.delete(entry);
     this.hosts.update(entry, exists ? (projected ?? server) : undefined);
     this.#listed?.update(server.metadata.uid, exists ? (projected ?? server) : undefined);
     entry.indexed = isCandidate ? (projected ?? server) : undefined;

@@ -13,6 +13,8 @@ export const SAFE_TO_EVICT_LABEL = "agones.dev/safe-to-evict";
  * fleet's allocations that its servers receive, from 0 to 100.
  */
 export const ALLOCATION_WEIGHT_LABEL = "stadion.dev/allocation-weight";
+/** `true` on a GameServerSet whose Ready servers get no new match. */
+export const CLOSED_LABEL = "stadion.dev/closed";
 /** On the server of a named world: its name, or a hash of a name that is not a valid label value. */
 export const WORLD_LABEL = "stadion.dev/exclusive-key";
 

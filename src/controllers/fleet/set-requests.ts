@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { ALLOCATION_WEIGHT_LABEL, CLOSED_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -24,6 +24,13 @@ export interface SetRequestOptions {
   readonly gates: FeatureGates;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
+}
+
+/** What a set's labels tell the allocators. */
+export interface Share {
+  /** The set's percentage of allocations, if that is limited. */
+  readonly weight: number | undefined;
+  readonly isClosed: boolean | undefined;
 }
 
 /** A fleet has few sets, so it can afford to read one soon. */
@@ -60,7 +67,7 @@ export class SetRequests {
    * The name is derived from the template, so two passes with a stale cache create only one set. Sets are first listed
    * from the API, because an older set missing from `known` would affect the replica count.
    */
-  async create(fleet: Fleet, known: readonly GameServerSet[], replicas: number, weight?: number): Promise<void> {
+  async create(fleet: Fleet, known: readonly GameServerSet[], replicas: number, share: Share): Promise<void> {
     const { client, recorder, gates } = this.#options;
     const { namespace = "" } = fleet.metadata;
     const { items } = await client.list(GAMESERVERSETS, {
@@ -72,7 +79,7 @@ export class SetRequests {
     if (items.some(isUnknown)) throw new ExpectedRetry("a GameServerSet of the fleet is not in the cache yet");
     for (let collision = 0; ; collision++) {
       const name = setName(fleet, collision);
-      const wanted = weighted(gameServerSetFromFleet(fleet, { name, replicas, gates }), weight);
+      const wanted = withShare(gameServerSetFromFleet(fleet, { name, replicas, gates }), share);
       try {
         await this.#own.create(wanted, () => client.create(GAMESERVERSETS, wanted));
         recorder.event(fleet, "Normal", "CreatingGameServerSet", `Created GameServerSet ${name}`);
@@ -85,8 +92,8 @@ export class SetRequests {
     }
   }
 
-  /** Syncs the current set's replicas, weight, scheduling, priorities and allocation overflow in one write. */
-  follow(fleet: Fleet, set: GameServerSet, replicas: number, weight: number | undefined): Promise<void> {
+  /** Syncs the current set's replicas, share, scheduling, priorities and allocation overflow in one write. */
+  follow(fleet: Fleet, set: GameServerSet, replicas: number, share: Share): Promise<void> {
     const { scheduling, priorities, allocationOverflow } = fleet.spec;
     const { allocationOverflow: _, ...rest } = set.spec;
     const spec = {
@@ -96,12 +103,12 @@ export class SetRequests {
       ...(this.#options.gates.CountsAndLists && { priorities }),
       ...(allocationOverflow && { allocationOverflow }),
     };
-    return this.#write(fleet, set, weighted({ ...set, spec }, weight), "active");
+    return this.#write(fleet, set, withShare({ ...set, spec }, share), "active");
   }
 
-  /** Scales an old set. It has a weight, 0, only if its build is rejected. */
-  scale(fleet: Fleet, set: GameServerSet, replicas: number, isRejected: boolean): Promise<void> {
-    const wanted = weighted({ ...set, spec: { ...set.spec, replicas } }, isRejected ? 0 : undefined);
+  /** Syncs an old set's replicas and share in one write. */
+  scale(fleet: Fleet, set: GameServerSet, replicas: number, share: Share): Promise<void> {
+    const wanted = withShare({ ...set, spec: { ...set.spec, replicas } }, share);
     return this.#write(fleet, set, wanted, "inactive");
   }
 
@@ -141,9 +148,11 @@ export class SetRequests {
   }
 }
 
-function weighted(set: GameServerSet, weight: number | undefined): GameServerSet {
-  const { [ALLOCATION_WEIGHT_LABEL]: _, ...labels }: Record<string, string> = set.metadata.labels ?? {};
+function withShare(set: GameServerSet, { weight, isClosed }: Share): GameServerSet {
+  const stored: Record<string, string> = set.metadata.labels ?? {};
+  const { [ALLOCATION_WEIGHT_LABEL]: _, [CLOSED_LABEL]: __, ...labels } = stored;
   if (weight !== undefined) labels[ALLOCATION_WEIGHT_LABEL] = String(weight);
+  if (isClosed) labels[CLOSED_LABEL] = "true";
   return { ...set, metadata: { ...set.metadata, labels } };
 }
 

@@ -120,6 +120,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     client,
     gameServers,
     weightedSets: controllers.informers.gameServerSets,
+    closedSets: controllers.informers.gameServerSets,
     autoscalers: controllers.autoscalers,
     living,
     nodeCounts: controllers.nodeCounts,

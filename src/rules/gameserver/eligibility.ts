@@ -1,5 +1,5 @@
 /** Decides whether a server takes new players. Its state, and whether it has room, are left to the caller. */
-import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
+import { ALLOCATION_WEIGHT_LABEL, CLOSED_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { OPEN_UNTIL_TERMINATION_ANNOTATION } from "../match/keys.ts";
@@ -8,7 +8,7 @@ import { hasCordonGraceEnded } from "./cordon-grace.ts";
 import { drainWarning, isRetired } from "./drain.ts";
 import { hasStaleProcess } from "./launch.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
-import { waitsForPlayers } from "./player-wait.ts";
+import { hasPlayers, waitsForPlayers } from "./player-wait.ts";
 import { isDisconnected, streamStateOf } from "./sdk-streams.ts";
 
 export type Rank = "Normal" | "LastResort" | "Never";
@@ -38,6 +38,8 @@ export const ELIGIBILITY = {
   nodeTerminating: { rank: "Never", reason: "node is out of service" },
   nodeUnavailable: { rank: "Never", reason: "node is out of service" },
   disconnected: { rank: "Never", reason: "SDK stream is lost" },
+  /** Ready, in a set that starts no more matches. */
+  closed: { rank: "Never", reason: "about to be deleted" },
   deleting: { rank: "Never", reason: "being deleted" },
 } as const satisfies Record<string, Eligibility>;
 
@@ -66,6 +68,7 @@ export function eligibilityDespiteRetirement(
   set: GameServerSet | undefined,
 ): Eligibility {
   if (server.metadata.deletionTimestamp || hasStaleProcess(server)) return ELIGIBILITY.deleting;
+  if (isClosedSet(set) && server.status?.state === "Ready" && !hasPlayers(server)) return ELIGIBILITY.closed;
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
   if (node === "Terminating") return onTerminatingNode(server);
   if (server.status?.state !== "Allocated") {
@@ -100,6 +103,8 @@ export const isOpenUntilTermination = ({ metadata }: GameServer): boolean =>
 export const isTerminatingMatch = ({ status }: GameServer, eligibility: Eligibility): boolean =>
   status?.state === "Allocated" &&
   (eligibility === ELIGIBILITY.nodeTerminating || eligibility === ELIGIBILITY.openUntilTermination);
+
+export const isClosedSet = (set: GameServerSet | undefined): boolean => set?.metadata.labels?.[CLOSED_LABEL] === "true";
 
 /** The set's percentage of its fleet's allocations, if it has one. */
 export function allocationWeight(set: GameServerSet | undefined): number | undefined {

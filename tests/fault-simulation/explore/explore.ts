@@ -18,7 +18,7 @@ import { carryRequests } from "./http.ts";
 import { knownFailureOf } from "./known-failures.ts";
 import { graceMsOf, Operator } from "./operator.ts";
 import { startRaces } from "./races.ts";
-import { recordVersions } from "./stored-versions.ts";
+import { recordRollouts, recordVersions } from "./stored-versions.ts";
 import { startTypedUpdates, updateWithoutNulls } from "./typed-updates.ts";
 
 const CHART_RATE = { perSecond: 400, burst: 500 };
@@ -79,6 +79,7 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
     cluster.workload = {
       newGame: (pod, launch) => new AwkwardGame(context, pod, launch),
       observe: recordVersions(context, region),
+      observeFleet: recordRollouts(context, region),
     };
   if (has("regions")) await connectRegions(context);
   const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster, buffer));

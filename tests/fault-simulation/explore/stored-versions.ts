@@ -1,4 +1,5 @@
-/** Records what each GameServer holds for its players, whenever that changes. */
+/** Records what each GameServer holds for its players, and which build is rolled out, whenever that changes. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { versionOf } from "#tests/controller-harness/changes.ts";
 import type { Settings } from "../judge/history.ts";
@@ -20,6 +21,19 @@ function valuesOf(server: GameServer | undefined): Settings {
     result: annotations["agones.dev/sdk-result"],
   };
   return Object.fromEntries(Object.entries(values).flatMap(([key, value]) => (value ? [[key, `${value}`]] : [])));
+}
+
+export function recordRollouts({ record }: Context, region: string): (fleet: Fleet) => void {
+  let last: string | undefined;
+  return ({ metadata, spec, status }) => {
+    const { phase, observedGeneration } = status?.rollout ?? {};
+    const build = versionOf(spec.template);
+    // A change of the replicas leaves a complete rollout complete until the controller says otherwise.
+    const isSeen = observedGeneration === metadata.generation || build === last;
+    const complete = phase === "Complete" && isSeen ? build : undefined;
+    if (complete !== last) record({ type: "rolled", region, complete });
+    last = complete;
+  };
 }
 
 export function recordVersions({ record }: Context, region: string): Workload["observe"] {

@@ -88,6 +88,18 @@ function rejectedBuild({ call, match, server, since, at }: EntryOf<"called">, fa
   };
 }
 
+function oldBuild({ server, by, state, build, at }: EntryOf<"stored">, facts: Facts): Finding {
+  if (by !== "allocator" || state !== "Allocated") return undefined;
+  const before = facts.versions(server).findLast((version) => version.at < at);
+  const region = facts.regionOf(server);
+  const rolled = select(between(facts.history, 0, at), "rolled", { region }).at(-1);
+  if (before?.state !== "Ready" || !rolled?.complete || rolled.at > at - LAG_MS) return undefined;
+  return {
+    wrong: build !== rolled.complete,
+    excused: facts.isImpaired(["allocator", "controller"], { region }, at - LAG_MS, at),
+  };
+}
+
 const goesUnserved: Check = (facts) => {
   const settledAt = select(facts.history, "settled").at(-1)?.at ?? Number.POSITIVE_INFINITY;
   return select(between(facts.history, settledAt, Infinity), "requested").map((request) => {
@@ -103,6 +115,7 @@ export const FLEET_RULES = {
   })),
   "an idle server is not replaced without a reason": each("became", lostIdleServer),
   "a rejected build is a last resort": each("called", rejectedBuild),
+  "a complete release gives no new match the old build": each("stored", oldBuild),
   "a broken release leaves the stable revision running": each("operated", ({ stableReplicas }) =>
     stableReplicas === undefined ? undefined : { wrong: stableReplicas === 0 },
   ),

@@ -218,6 +218,13 @@ interface Operated {
   readonly stableReplicas?: number | undefined;
 }
 
+/** The Fleet's status has begun or ceased to say that a build's rollout is `Complete`. */
+interface Rolled {
+  readonly type: "rolled";
+  readonly region: string;
+  readonly complete: string | undefined;
+}
+
 /** A program has read an object, added an annotation and written it back. */
 interface Updated {
   readonly type: "updated";
@@ -262,6 +269,7 @@ export type Observation =
   | Became
   | Fault
   | Operated
+  | Rolled
   | Updated
   | Settled;
 export type Entry = Observation & {

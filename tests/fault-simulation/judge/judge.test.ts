@@ -232,6 +232,15 @@ const CASES: Record<
       { ...called, call: "allocate", match: "party", server, since: 5000 },
     ],
   },
+  "a complete release gives no new match the old build": {
+    wrong: [
+      { type: "rolled", region: "eu", complete: "2" },
+      { ...ready, server: "b" },
+      party,
+      { ...taken, server: "b", build: "1" },
+    ],
+    excuses: [outage],
+  },
   "a broken release leaves the stable revision running": {
     wrong: [{ type: "operated", change: "notices", stableReplicas: 0 }],
   },

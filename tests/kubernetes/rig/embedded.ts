@@ -46,7 +46,16 @@ export async function startEmbedded(
   const nodeCounts = new NodeCounts();
   gameServers.addHandler(nodeCounts);
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
-  const engine = new AllocationEngine({ client, gameServers, weightedSets, nodeCounts, gates, recorder, clock });
+  const engine = new AllocationEngine({
+    client,
+    gameServers,
+    weightedSets,
+    closedSets: weightedSets,
+    nodeCounts,
+    gates,
+    recorder,
+    clock,
+  });
   const { allocate, runnables } = pipelineToEngine(engine, { client, gameServers, gates, clock, log });
   const objects = await openObjectStore(new MemoryStore(), { volatile: () => false, clock, log });
   const server = createApiServer({
