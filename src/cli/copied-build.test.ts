@@ -517,7 +517,7 @@ test("a manifest's tag stands for one snapshot while it is in use", async () => 
   const apply = (flags = "") => run(`apply -f fleet.yaml${flags}`);
   await apply(" --dry-run");
   expect(existsSync(store)).toBe(false);
-  expect((await apply()).err).toContain("deleted with the server");
+  expect((await apply()).err).toContain("next server does not get");
   edit("replicas: 1", "replicas: 2");
   expect(await apply()).toMatchObject({ code: 0, err: "" });
   writeFileSync("map", "two");

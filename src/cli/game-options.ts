@@ -60,11 +60,7 @@ export function addGameOptions(
         `Recreate stops old servers before new ones start; by default ${defaults.strategy}`,
       ).choices(["RollingUpdate", "Recreate"]),
     )
-    .option(
-      "--copy <folder>",
-      "keep this build for rollbacks, and start each server in its own copy, which is deleted with the server",
-      notEmpty,
-    )
+    .option("--copy <folder>", "keep this build for rollbacks, and start each server in a fresh copy of it", notEmpty)
     .addOption(
       new Option(
         "--in-place",

@@ -29,7 +29,7 @@ export function idleWorldWarnings(applied: Applied, commandPrefix: string): stri
 /** Says so if the release that has just begun waits for the fleet's only server. It asks the controller, which decides that. */
 export async function noteWait({ terminal, interrupted }: Session, client: Reader, fleet: Fleet): Promise<void> {
   const { spec, status, metadata } = fleet;
-  if (spec.replicas !== 1 || spec.strategy?.type === "Recreate" || !status?.rollout || !status.replicas) return;
+  if (spec.replicas !== 1 || !status?.rollout || !status.replicas) return;
   // The release has succeeded, whether or not the fleet can be read again.
   const { reason, message } = rolloutState(
     await observedFleet(client, fleet, systemClock, interrupted).catch(() => fleet),

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
-import { restartsAlone } from "#rules/fleet/restarts.ts";
+import { hasReplacedFiles } from "#rules/fleet/restarts.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
 
@@ -81,9 +81,9 @@ test("a fleet of one is told to stop its game first, but not in a later release"
   await release("");
   write("lib/rules.sh", "new");
   expect((await release("")).err).toContain("leaves the fleet empty");
-  expect(restartsAlone(await stored(), {})).toBe(true);
+  expect(hasReplacedFiles(await stored(), {})).toBe(true);
   await release("--env MODE=duel");
-  expect(restartsAlone(await stored(), {})).toBe(false);
+  expect(hasReplacedFiles(await stored(), {})).toBe(false);
 });
 
 test("after another command's release, the time of its revision counts", async () => {

@@ -10,8 +10,8 @@ import { shortCause } from "#operations/apply.ts";
 import { scanFolder } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { listRevisions, restartRollout } from "#operations/rollout.ts";
-import { digestOf, RESTART_ALONE_ANNOTATION } from "#rules/fleet/restarts.ts";
-import { CHANGE_CAUSE_ANNOTATION, pendingRequest, revisionWith } from "#rules/fleet/rollout.ts";
+import { digestOf, REPLACED_FILES_ANNOTATION } from "#rules/fleet/restarts.ts";
+import { causeAnnotations, pendingRequest, revisionWith } from "#rules/fleet/rollout.ts";
 import type { GameOptions } from "./game-options.ts";
 import type { Session } from "./session.ts";
 
@@ -29,6 +29,19 @@ export async function runTimeAnnotation({ dataDir }: Session, template: Template
   const now = Date.now();
   return annotationOf(template, now, (await scanFolder(process.cwd(), [dataDir])).listing);
 }
+
+/** Tells the controller that the revision before `template` is nothing to fall back on. */
+export const replacedFilesAnnotation = (template: Template): Record<string, string> => ({
+  [REPLACED_FILES_ANNOTATION]: digestOf(template),
+});
+
+/** What to say before a release of overwritten files. `fleet` is the fleet after that release. */
+export const noFallbackWarnings = ({ spec }: Fleet): string[] =>
+  spec.replicas === 1 && !spec.strategy?.canary && !spec.paused
+    ? [
+        "Warning: in a fleet of one, the old game stops before the new one starts. A build that runs in place cannot return, so a broken build leaves the fleet empty. For a fallback, use --copy.",
+      ]
+    : [];
 
 /** For a new fleet. Throws `StadionError` if the cluster serves other machines, and the user has not said how the build runs. */
 export async function requireChoice(client: Client, { copy, inPlace }: GameOptions): Promise<void> {
@@ -66,7 +79,7 @@ export interface FolderRelease {
  * `compared` are the files whose contents are known to be the same, and `command` is for the fleet's history.
  */
 export async function releaseFolder(
-  { dataDir, commandPrefix }: Session,
+  { dataDir, commandPrefix, terminal }: Session,
   client: Client,
   fleet: Fleet,
   { command, compared }: { readonly command: string; readonly compared: readonly string[] },
@@ -89,17 +102,14 @@ export async function releaseFolder(
   if (phase === "Aborted" || phase === "Paused" || pendingRequest(fleet) === "abort")
     return { notes: [`${held}, because the rollout has stopped. To release it anyway, run: ${rollout("restart")}`] };
 
+  for (const warning of noFallbackWarnings(fleet)) terminal.err(warning);
   const restarted = await restartRollout(client, fleet, now, (template) => ({
     ...annotationOf(template, now, listing),
-    [RESTART_ALONE_ANNOTATION]: digestOf(template),
-    [CHANGE_CAUSE_ANNOTATION]: shortCause(`${command} (change to ${file})`),
+    ...replacedFilesAnnotation(template),
+    ...causeAnnotations(shortCause(`${command} (change to ${file})`), template),
   }));
   const notes = [
     `${file} has changed since the last release. Keep the game's logs and saves out of this folder, or each run restarts the fleet.`,
   ];
-  if (fleet.spec.replicas === 1 && !fleet.spec.strategy?.canary)
-    notes.push(
-      "In a fleet of one, the old game stops before the new one starts, so a broken build leaves the fleet empty.",
-    );
   return { restarted, notes };
 }

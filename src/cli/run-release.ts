@@ -6,14 +6,20 @@ import { stopCommandProblem } from "#api/core/stop-command.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
-import { type ImageCommand, SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
+import { type ImageCommand, type ImageMap, SNAPSHOT_CWD } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { type Applied, applyManifest } from "#operations/apply.ts";
 import { DeletionWait } from "#operations/deletion-wait.ts";
 import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
-import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
+import {
+  type FolderMapping,
+  folderMapping,
+  folderNotes,
+  rebuildNotes,
+  rebuiltFiles,
+} from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
 import { listRevisions } from "#operations/rollout.ts";
@@ -26,7 +32,14 @@ import { wrapperFlags } from "#wrapper/options.ts";
 import { requireCopyingAgent } from "./copied-build.ts";
 import { oneLine } from "./output.ts";
 import { chooseRunImage, forgetRunImages, isRunImage, requireSameGame } from "./run-images.ts";
-import { releaseFolder, requireChoice, runTimeAnnotation } from "./run-in-place.ts";
+import {
+  type FolderRelease,
+  noFallbackWarnings,
+  releaseFolder,
+  replacedFilesAnnotation,
+  requireChoice,
+  runTimeAnnotation,
+} from "./run-in-place.ts";
 import { manifest, strategyFor } from "./run-manifest.ts";
 import type { RunOptions, RunPlan } from "./run-options.ts";
 import { decideRunSettings, RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
@@ -40,92 +53,169 @@ export interface Placed {
 export const restartTime = ({ metadata }: Pick<Fleet["spec"]["template"], "metadata">): string | undefined =>
   metadata?.annotations?.[RESTARTED_AT_ANNOTATION];
 
+type Connection = ReturnType<Session["connect"]>;
+
+/** What stays the same when a release is tried again. */
+interface Release extends RunPlan {
+  readonly session: Session;
+  readonly connection: Connection;
+  /** Undefined for a build that runs in place. */
+  readonly build: Awaited<ReturnType<typeof scanBuild>> | undefined;
+  readonly mapping: FolderMapping;
+  readonly deletions: DeletionWait;
+}
+
+/** A release that has passed its checks. Nothing has been written yet. */
+interface Checked {
+  readonly image: string;
+  readonly mappings: ImageMap;
+  /** The mapping that the fleet runs now. */
+  readonly previous: ImageCommand | undefined;
+  readonly wanted: KubeObject;
+  readonly resources: Resources;
+  readonly changeCause: string;
+  readonly annotations: Readonly<Record<string, string>> | undefined;
+  /** The fleet is new, or its template changes. */
+  readonly isNewTemplate: boolean;
+  readonly warnings: readonly string[];
+}
+
+interface Written extends FolderRelease {
+  readonly applied: Applied;
+}
+
 /** Creates or updates the fleet, and waits out an outage of the cluster. Throws `StadionError`. */
-export async function releaseGame(
-  session: Session,
-  { client, transport }: ReturnType<Session["connect"]>,
-  plan: RunPlan,
-): Promise<Placed> {
-  const { options, fleet, command, gameCommand, resolved, copied, launch } = plan;
-  const { terminal, signal } = session;
-  if (copied) await requireCopyingAgent(session);
-  const build = copied && (await scanBuild(copied.folder, { dataDir: session.dataDir, signal: session.signal }));
-  const escaped = resolved.map(escapeDollars);
+export async function releaseGame(session: Session, connection: Connection, plan: RunPlan): Promise<Placed> {
+  const { terminal, signal, dataDir } = session;
+  if (plan.copied) await requireCopyingAgent(session);
+  const build = plan.copied && (await scanBuild(plan.copied.folder, { dataDir, signal }));
+  const escaped = plan.resolved.map(escapeDollars);
   const mapping = build
     ? { command: escaped, cwd: SNAPSHOT_CWD, build: {}, snapshot: build.snapshot }
-    : await folderMapping(process.cwd(), gameCommand, escaped);
-  const deletions = new DeletionWait({ noted: session.terminal.err, signal: session.signal });
-  /** Returns the fleet's image, and the time of its last restart. Idempotent, so it can be retried after an outage. */
-  const place = async (): Promise<Placed> => {
-    const before = await existingFleet(client, options.namespace, fleet, deletions);
-    if (!before) await requireChoice(client, options);
-    const { image, mappings, previous } = await chooseRunImage(client, fleet, mapping, before);
-    if (previous && !options.name) requireSameGame(fleet, previous, mapping, gameCommand[0] ?? "");
-    checkStopCommand(session, options, previous);
-    const wanted = manifest(fleet, image, {
-      protocol: options.protocol,
-      env: options.env,
-      reuse: options.reuse,
-      console: options.console,
-      memory: options.memory,
-      playersCommand: options.playersCommand,
-      launch,
-      replicas: options.replicas ?? before?.spec.replicas ?? 1,
-      minReadySeconds: options.minReadySeconds ?? before?.spec.minReadySeconds,
-      strategy: strategyFor(options, before?.spec.strategy),
-    });
-    const resources = new Resources(transport);
-    const changed = rebuiltFiles(previous, mapping);
-    const typed = typedCommand(command, options);
-    const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
-    // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
-    const preview = await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true, deletions });
-    const settings = await checkSettings(client, wanted, preview, options);
-    const isRelease = !before || preview.replacesServers;
-    const { template } = (preview.object as unknown as Fleet).spec;
-    const annotations =
-      isRelease && !build ? { ...settings, ...(await runTimeAnnotation(session, template)) } : settings;
-    const release = {
+    : await folderMapping(process.cwd(), plan.gameCommand, escaped);
+  const deletions = new DeletionWait({ noted: terminal.err, signal });
+  const release = {
+    ...plan,
+    session,
+    connection,
+    build,
+    mapping,
+    deletions,
+  };
+  const outage = new Outage({ terminal, clock: systemClock, signal });
+  // Each step can be repeated, so an outage starts all of them again.
+  for (;;) {
+    try {
+      const checked = await check(release);
+      for (const warning of checked.warnings) terminal.err(warning);
+      const written = await write(release, checked);
+      await report(release, checked, written);
+      const { template } = (written.restarted ?? (written.applied.object as unknown as Fleet)).spec;
+      return { image: checked.image, restartedAt: restartTime(template) };
+    } catch (error) {
+      await outage.waitToRetry(error);
+      signal.throwIfAborted();
+    }
+  }
+}
+
+/** Validates the release with a dry run, so that a rejected fleet leaves no image mapping. */
+async function check(release: Release): Promise<Checked> {
+  const { session, connection, options, fleet, command, gameCommand, copied, build, mapping, deletions } = release;
+  const { client, transport } = connection;
+  const before = await existingFleet(client, options.namespace, fleet, deletions);
+  if (!before) await requireChoice(client, options);
+  const { image, mappings, previous } = await chooseRunImage(client, fleet, mapping, before);
+  if (previous && !options.name) requireSameGame(fleet, previous, mapping, gameCommand[0] ?? "");
+  checkStopCommand(session, options, previous);
+  const wanted = manifestOf(release, image, before);
+  const resources = new Resources(transport);
+  const preview = await applyManifest(transport, wanted, options.namespace, resources, {
+    dryRun: true,
+    deletions,
+  });
+  const settings = await checkSettings(client, wanted, preview, options);
+
+  const next = preview.object as unknown as Fleet;
+  const isNewTemplate = !before || !!preview.replacesServers;
+  const changed = rebuiltFiles(previous, mapping);
+  const typed = typedCommand(command, options);
+  const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
+  const checked = {
+    image,
+    mappings,
+    previous,
+    wanted,
+    resources,
+    changeCause,
+    annotations: settings,
+    isNewTemplate,
+    warnings: [],
+  };
+  if (build) {
+    const warnings = await checkRelease(build, {
       dataDir: session.dataDir,
       command: gameCommand,
       fleet: before,
       running: previous,
       withoutCopy: `release once without --copy, from the folder ${copied?.folder}`,
       keepsServers: !preview.replacesServers,
-    };
-    for (const warning of build ? await checkRelease(build, release) : []) terminal.err(`Warning: ${warning}`);
-    await build?.keep();
-    await changeImages(client, (map) => ({ ...map, ...mappings }));
-    const applied = await applyManifest(transport, wanted, options.namespace, resources, {
-      changeCause,
-      annotations,
-      deletions,
     });
-    const stored = applied.object as unknown as Fleet;
-    const compared = Object.keys(mapping.build);
-    const folder =
-      isRelease || build ? undefined : await releaseFolder(session, client, stored, { command: typed, compared });
-    const notes = [
-      ...rebuildNotes(previous, mapping),
-      ...folderNotes(await loadImages(client), applied),
-      ...(folder?.notes ?? []),
-    ];
-    await forgetRunImages(client, fleet);
-    terminal.err(
-      `Fleet ${fleet} ${describeChange(applied, folder?.restarted !== undefined)}; image ${image} runs ${gameCommand.join(" ")}`,
-    );
-    for (const note of notes) terminal.err(`  ${note}`);
-    return { image, restartedAt: restartTime((folder?.restarted ?? stored).spec.template) };
-  };
-  const outage = new Outage({ terminal, clock: systemClock, signal });
-  for (;;) {
-    try {
-      return await place();
-    } catch (error) {
-      await outage.waitToRetry(error);
-      signal.throwIfAborted();
-    }
+    return { ...checked, warnings: warnings.map((warning) => `Warning: ${warning}`) };
   }
+  if (!isNewTemplate) return checked;
+  const annotations = { ...settings, ...(await runTimeAnnotation(session, next.spec.template)) };
+  if (!changed) return { ...checked, annotations };
+  return {
+    ...checked,
+    annotations: { ...annotations, ...replacedFilesAnnotation(next.spec.template) },
+    warnings: noFallbackWarnings(next),
+  };
+}
+
+const manifestOf = ({ fleet, options, launch }: RunPlan, image: string, before: Fleet | undefined): KubeObject =>
+  manifest(fleet, image, {
+    protocol: options.protocol,
+    env: options.env,
+    reuse: options.reuse,
+    console: options.console,
+    memory: options.memory,
+    playersCommand: options.playersCommand,
+    launch,
+    replicas: options.replicas ?? before?.spec.replicas ?? 1,
+    minReadySeconds: options.minReadySeconds ?? before?.spec.minReadySeconds,
+    strategy: strategyFor(options, before?.spec.strategy),
+  });
+
+/** Maps the image before any server needs it, and then writes the fleet. */
+async function write(release: Release, checked: Checked): Promise<Written> {
+  const { session, connection, options, fleet, command, build, mapping, deletions } = release;
+  const { client, transport } = connection;
+  const { mappings, wanted, resources, changeCause, annotations, isNewTemplate } = checked;
+  await build?.keep();
+  await changeImages(client, (map) => ({ ...map, ...mappings }));
+  const applied = await applyManifest(transport, wanted, options.namespace, resources, {
+    changeCause,
+    annotations,
+    deletions,
+  });
+  const restart = { command: typedCommand(command, options), compared: Object.keys(mapping.build) };
+  const folder =
+    isNewTemplate || build
+      ? { notes: [] }
+      : await releaseFolder(session, client, applied.object as unknown as Fleet, restart);
+  await forgetRunImages(client, fleet);
+  return { applied, ...folder };
+}
+
+async function report(release: Release, { image, previous }: Checked, written: Written): Promise<void> {
+  const { session, connection, fleet, gameCommand, mapping } = release;
+  const { applied, restarted } = written;
+  const images = await loadImages(connection.client);
+  const notes = [...rebuildNotes(previous, mapping), ...folderNotes(images, applied), ...written.notes];
+  const change = describeChange(applied, restarted !== undefined);
+  session.terminal.err(`Fleet ${fleet} ${change}; image ${image} runs ${gameCommand.join(" ")}`);
+  for (const note of notes) session.terminal.err(`  ${note}`);
 }
 
 function describeChange({ outcome, replacesServers, object }: Applied, isRestarted: boolean): string {

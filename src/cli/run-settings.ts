@@ -5,8 +5,13 @@ import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { child, key } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { LAST_APPLIED, lastApplied } from "#operations/apply.ts";
-import { RESTART_ALONE_ANNOTATION, RESTARTED_AT_ANNOTATION } from "#rules/fleet/restarts.ts";
-import { CHANGE_CAUSE_ANNOTATION, REQUEST_ANNOTATION, type Revision } from "#rules/fleet/rollout.ts";
+import { REPLACED_FILES_ANNOTATION, RESTARTED_AT_ANNOTATION } from "#rules/fleet/restarts.ts";
+import {
+  CAUSE_TEMPLATE_ANNOTATION,
+  CHANGE_CAUSE_ANNOTATION,
+  REQUEST_ANNOTATION,
+  type Revision,
+} from "#rules/fleet/rollout.ts";
 import { RUN_TIME_ANNOTATION } from "./run-in-place.ts";
 
 /** On a Fleet: a digest of each setting that `run` wrote, for as long as the fleet or one of its revisions has it. */
@@ -18,9 +23,10 @@ const BOOKKEEPING = new Set([
   LAST_APPLIED,
   SDK_VERSION_ANNOTATION,
   CHANGE_CAUSE_ANNOTATION,
+  CAUSE_TEMPLATE_ANNOTATION,
   REQUEST_ANNOTATION,
   RESTARTED_AT_ANNOTATION,
-  RESTART_ALONE_ANNOTATION,
+  REPLACED_FILES_ANNOTATION,
   RUN_TIME_ANNOTATION,
 ]);
 

@@ -19,7 +19,7 @@ import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
 import { causeTitleOf } from "#rules/allocation/allocation-status.ts";
 import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
-import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
+import { fallbackRevision, type Revision, revisionsOf, revisionWith, SERVER_IN_USE } from "#rules/fleet/rollout.ts";
 import { servingRevision } from "#rules/fleet/serving.ts";
 import { answerOf, problemPage } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
@@ -43,7 +43,7 @@ import {
   type Version,
   type View,
 } from "./protocol.ts";
-import { heldSet, revisionRows, summarizeRollout } from "./rollouts.ts";
+import { awaitedSet, heldSet, revisionRows, summarizeRollout } from "./rollouts.ts";
 import { indexOf } from "./search.ts";
 import { drainOf } from "./server-drain.ts";
 import { groupRow } from "./server-rows.ts";
@@ -178,10 +178,11 @@ const autoscalerOf = (cache: ClusterCache, fleet: Fleet, now: number): FleetAuto
 
 function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
   const counts = countPhases(cache.servers.lister.byIndex("fleet", objectKey(fleet)), health.eligibilityOf);
-  const { revision, stableGameServerSet } = fleet.status?.rollout ?? {};
+  const { revision, stableGameServerSet, earlierRevisions } = fleet.status?.rollout ?? {};
   const fallback = fallbackRevision(fleet);
   const stable = cache.sets.lister.get(`${fleet.metadata.namespace}/${stableGameServerSet}`);
-  const held = heldSet(fleet, cache.sets.lister.byIndex("fleet", objectKey(fleet)));
+  const sets = cache.sets.lister.byIndex("fleet", objectKey(fleet));
+  const [held, awaited] = [heldSet(fleet, sets), awaitedSet(fleet, sets)];
   return {
     ...refOf(fleet),
     desired: fleet.spec.replicas ?? 0,
@@ -189,6 +190,10 @@ function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
     ...(fallback === undefined
       ? { image: imageOf((held ?? fleet).spec.template.spec), revision }
       : { image: stable ? imageOf(stable.spec.template.spec) : "", revision: fallback }),
+    ...(awaited && {
+      image: imageOf(awaited.spec.template.spec),
+      revision: earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === awaited.metadata.name)?.revision,
+    }),
     ...(stable && servingRevision(fleet, [stable]) !== undefined && { role: "serving" }),
     waitingImage: held && imageOf(fleet.spec.template.spec),
     cause: causeTitleOf(health.allocations, refOf(fleet)),
@@ -200,10 +205,11 @@ function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
 
 function fleetStatus(cache: ClusterCache, fleet: Fleet, counts: Counts, health: Health): FleetRow["status"] {
   if (fleet.metadata.deletionTimestamp || isBeingDrained(fleet)) return "Deleting";
-  const phase = fleet.status?.rollout?.phase;
+  const { phase, reason } = fleet.status?.rollout ?? {};
   if (phase === "Aborted" || phase === "Blocked") return phase;
   if (health.urgencyOf(objectKey(fleet)) > 0) return "Warning";
   if (phase === "Paused") return phase;
+  if (reason === SERVER_IN_USE) return "Waiting";
   // Agones reports no phase.
   const isRolling = phase !== "Complete" && versionsOf(cache, fleet).some(({ current }) => !current);
   if (isRolling) return "Progressing";

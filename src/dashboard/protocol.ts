@@ -29,7 +29,7 @@ export interface Sample {
 export interface FleetRow extends Ref {
   readonly desired: number;
   readonly counts: Counts;
-  /** Of the revision that gets new matches. */
+  /** Of the revision that gets new matches, or that a release is waiting for. */
   readonly image: string;
   readonly revision?: number;
   /** Set if that is not the current revision. */
@@ -42,6 +42,7 @@ export interface FleetRow extends Ref {
   readonly failedMatches: number;
   readonly status:
     | Exclude<RolloutSummary["phase"], "Complete">
+    | "Waiting"
     | "Healthy"
     | "Partly checked"
     | "Warning"
@@ -196,6 +197,8 @@ export interface Version {
 export interface RolloutSummary {
   readonly phase: "Progressing" | "Paused" | "Blocked" | "Aborted" | "Complete";
   readonly message: string;
+  /** The revision starts no server until an old one is no longer in use. */
+  readonly waits: boolean;
   readonly revision?: number;
   readonly stableRevision?: number;
   /** The revision that gets the new matches instead of the current one. */

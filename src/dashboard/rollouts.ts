@@ -4,17 +4,27 @@ import { stringify } from "yaml";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { byAge } from "#api/meta/object-order.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
 import { runsInPlace } from "#operations/images.ts";
 import type { UndoProblem } from "#operations/lost-builds.ts";
-import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout, undoWarning } from "#operations/rollout.ts";
+import {
+  discardsChange,
+  listRevisions,
+  requestRollout,
+  rolesOf,
+  setPaused,
+  undoRollout,
+  undoWarning,
+} from "#operations/rollout.ts";
 import { undoProblems } from "#operations/undo-problems.ts";
 import {
   fallbackRevision,
   hasTemplateOf,
   previousRevision,
   type Revision,
+  SERVER_IN_USE,
   templateHash,
   whyNotApplicable,
 } from "#rules/fleet/rollout.ts";
@@ -30,12 +40,13 @@ const MAX_DIFF_MS = 200;
 export function summarizeRollout(fleet: Fleet, sets: readonly GameServerSet[]): RolloutSummary | undefined {
   const { spec, status: { rollout } = {} } = fleet;
   if (!rollout?.phase) return undefined;
-  const { phase, message = "", revision, stableRevision, canary } = rollout;
+  const { phase, reason, message = "", revision, stableRevision, canary } = rollout;
   const { steps = [], maxFailurePercent } = spec.strategy?.canary ?? {};
   const isFinished = canary?.promoted && phase === "Complete";
   return {
     phase,
     message,
+    waits: reason === SERVER_IN_USE,
     revision,
     stableRevision,
     fallback: fallbackRevision(fleet),
@@ -53,6 +64,13 @@ export function summarizeRollout(fleet: Fleet, sets: readonly GameServerSet[]): 
 export function heldSet(fleet: Fleet, sets: readonly GameServerSet[]): GameServerSet | undefined {
   const current = sets.find(({ metadata }) => metadata.name === fleet.status?.rollout?.gameServerSet);
   return fleet.spec.paused && current && !hasTemplateOf(fleet, current) ? current : undefined;
+}
+
+/** If a release waits for an old server in use: the newest set that has one. */
+export function awaitedSet({ status }: Fleet, sets: readonly GameServerSet[]): GameServerSet | undefined {
+  if (status?.rollout?.reason !== SERVER_IN_USE) return undefined;
+  const old = sets.filter(({ metadata }) => metadata.name !== status.rollout?.gameServerSet).toSorted(byAge);
+  return old.findLast((set) => set.status?.replicas) ?? old.at(-1);
 }
 
 function positionOf({ status }: Fleet): string {
@@ -102,7 +120,10 @@ export async function templateDiff(backend: Backend, body: JsonObject): Promise<
     timeout: MAX_DIFF_MS,
   });
   const lines = (patch?.hunks ?? []).flatMap((hunk, position) => (position > 0 ? [" …", ...hunk.lines] : hunk.lines));
-  const problems = to && body.from === undefined ? await undoProblems(backend, fleet, revisions, to) : [];
+  const problems =
+    to && body.from === undefined && !discardsChange(fleet, to)
+      ? await undoProblems(backend, fleet, revisions, to)
+      : [];
   return {
     lines: lines.slice(0, MAX_DIFF_LINES).map(shorten),
     truncated: !patch || lines.length > MAX_DIFF_LINES,
@@ -115,7 +136,8 @@ export async function rollBack(backend: Backend, body: JsonObject): Promise<void
   const fleet = await readFleet(backend, body);
   const revisions = await listRevisions(backend.client, fleet);
   const revision = revisionNamed(revisions, "to", body);
-  const problem = body.force !== true && describe(await undoProblems(backend, fleet, revisions, revision), true);
+  const isChecked = body.force !== true && !discardsChange(fleet, revision);
+  const problem = isChecked && describe(await undoProblems(backend, fleet, revisions, revision), true);
   if (problem) throw statusError("Conflict", `Rolling back needs confirmation, because ${problem}.`);
   await undoRollout(backend.client, fleet, revision);
 }

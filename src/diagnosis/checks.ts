@@ -1,6 +1,8 @@
 /** The checks that need more than the cluster's objects: a local cluster's host, or the certificates on Kubernetes. */
 
+import { objectKey } from "#api/meta/object.ts";
 import { plainMessageOf } from "#kube/api-failure.ts";
+import { loadImages, runsInPlace } from "#operations/images.ts";
 import { readStoreFailure } from "#operations/store-health.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { listeningSockets, portsOf } from "#runtime/listening-ports.ts";
@@ -20,6 +22,8 @@ export interface Checks {
   readonly hostProblems?: readonly Problem[];
   /** Advice by `namespace/name` of the fleet. */
   readonly fixedPorts?: ReadonlyMap<string, string>;
+  /** The `namespace/name` of the fleets that run in place. */
+  readonly inPlace?: ReadonlySet<string>;
   readonly unchecked: readonly Unchecked[];
 }
 
@@ -28,11 +32,12 @@ type Objects = Pick<ClusterObjects, "nodes" | "fleets" | "servers">;
 
 export async function runChecks({ client, transport, agent }: Cluster, objects: Objects): Promise<Checks> {
   if (!agent) return readLostTrust(client);
-  const [storeFailure, sockets, containers, usage] = await Promise.all([
+  const [storeFailure, sockets, containers, usage, images] = await Promise.all([
     readStoreFailure(transport),
     listeningSockets(),
     agent.containers().catch(() => undefined),
     agent.usage().catch(plainMessageOf),
+    loadImages(client).catch(() => ({})),
   ]);
   const [hostProblems, fixedPorts] = await Promise.all([
     findHostProblems(client, { ...objects, containers: containers ?? [], sockets }),
@@ -44,7 +49,8 @@ export async function runChecks({ client, transport, agent }: Cluster, objects: 
     ...(containers && typeof usage === "string" ? [{ what: "memory", why: usage }] : []),
   ];
   const memoryProblems = typeof usage === "string" ? [] : findMemoryProblems(usage, objects);
-  return { storeFailure, hostProblems: [...memoryProblems, ...hostProblems], fixedPorts, unchecked };
+  const inPlace = new Set(objects.fleets.filter((fleet) => runsInPlace(images, fleet)).map(objectKey));
+  return { storeFailure, hostProblems: [...memoryProblems, ...hostProblems], fixedPorts, inPlace, unchecked };
 }
 
 const REFRESH_MS = { local: 2000, kubernetes: 30_000 };

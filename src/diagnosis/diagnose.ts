@@ -37,7 +37,7 @@ export interface DiagnoseOptions
 
 export function diagnose(objects: ListedObjects, checks: Checks, options: DiagnoseOptions): Diagnosis {
   const { isLocal, commandPrefix, now, refusedUndos, requests = (all) => all } = options;
-  const { lostTrust, storeFailure, hostProblems = [], fixedPorts } = checks;
+  const { lostTrust, storeFailure, hostProblems = [], fixedPorts, inPlace } = checks;
   const whole = snapshotOf(objects, isLocal, now);
   const snapshot = { ...whole, lostTrust, refusedUndos, requests: requests(whole.requests) };
   const status = withStoreFailure(decideAllocationStatus(snapshot), storeFailure);
@@ -52,7 +52,16 @@ export function diagnose(objects: ListedObjects, checks: Checks, options: Diagno
     .sort((a, b) => Date.parse(b.ending.endedAt) - Date.parse(a.ending.endedAt));
   const hasCalls = objects.demands !== undefined;
   const { podOf } = objects;
-  const problems = findProblems({ ...snapshot, podOf, endings, hostProblems, causes, hasCalls, commandPrefix });
+  const problems = findProblems({
+    ...snapshot,
+    podOf,
+    endings,
+    hostProblems,
+    inPlace,
+    causes,
+    hasCalls,
+    commandPrefix,
+  });
 
   const urgency = new Map<string, number>();
   const raise = (key: string, level: number) => urgency.set(key, Math.max(level, urgency.get(key) ?? 0));

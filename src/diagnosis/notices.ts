@@ -1,6 +1,6 @@
 /**
  * What someone who is not watching should be told. A notice leaves the cluster, so it is made only of Stadion's own words, names
- * and numbers. It copies no message of a problem, a cause or a condition, because those quote the games' output.
+ * and numbers. It copies no message of a problem, a cause or a condition that can quote the games' output.
  */
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
 import { isCheckName } from "#api/stadion/check.ts";
@@ -20,6 +20,7 @@ export type NoticeKind =
   | "PlayersRefused"
   | "RolloutBlocked"
   | "RolloutAborted"
+  | "FleetEmpty"
   | "ServersDoNotStart"
   | "DiskFull"
   | "LowMemory"
@@ -153,6 +154,13 @@ function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly S
     const text = `The release of ${name} is ${state}.${severity === "error" ? " No other revision is serving." : ""}`;
     return { kind, ...subject, text, resolvedText: `The release of ${name} is no longer ${state}.` };
   }
+  if (kind === "FleetEmpty" && problem.isOwnText)
+    return {
+      kind,
+      ...subject,
+      text: `The release of ${name} hangs. ${problem.message}`,
+      resolvedText: `The release of ${name} no longer waits for that server.`,
+    };
   if (kind === "LowMemory")
     return {
       kind,
@@ -168,7 +176,7 @@ function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly S
   if (
     kind !== "ServersDoNotStart" ||
     isDrained ||
-    problems.some((each) => isOwn(each) && each.reason.startsWith("Rollout"))
+    problems.some((each) => isOwn(each) && /^(Rollout|FleetEmpty)/.test(each.reason))
   )
     return undefined;
   const { length: count } = servers.filter(

@@ -1,3 +1,4 @@
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { MAX_REQUEST_BYTES, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
@@ -6,7 +7,7 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { isAlreadyExists, statusError, unlessNotFound } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
-import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
+import { CHANGE_CAUSE_ANNOTATION, causeAnnotations } from "#rules/fleet/rollout.ts";
 import { DeletionWait } from "./deletion-wait.ts";
 import { type AnyResource, Resources } from "./resources.ts";
 
@@ -110,7 +111,10 @@ export async function applyManifest(
     cause !== undefined && templateOf(patch) !== undefined
       ? await transport.exchange({ ...request, query: { ...query, dryRun: "All" } })
       : stored;
-  const body = semanticEqual(templateOf(preview), templateOf(stored)) ? patch : withChangeCause(patch, cause);
+  const body =
+    cause === undefined || semanticEqual(templateOf(preview), templateOf(stored))
+      ? patch
+      : annotated(patch, causeAnnotations(shortCause(cause), (preview as unknown as Fleet).spec.template));
   const changed = await transport.exchange({ ...request, body: annotated(body, options.annotations), onResponse });
   // The deletion began after the read.
   if ((changed as unknown as KubeObject).metadata.deletionTimestamp)

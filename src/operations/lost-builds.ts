@@ -130,7 +130,7 @@ async function snapshotProblems({ number }: Revision, snapshot: Snapshot, releas
     remedy: "Copy that build into the fleet's own folder and release it with a new tag",
   };
   const { lost, deadEnd, mayBeLog } = saves;
-  const copying = `revision ${number} runs in copies of its build, so what the game saves in its folder is deleted with each server`;
+  const copying = `revision ${number} runs in copies of its build, so the next server does not get what the game saves in its folder`;
   const problem = deadEnd
     ? `leads to ${deadEnd}, where the game would find no saves`
     : "is not a link out of the build, so whatever the game saves there is lost";

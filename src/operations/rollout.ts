@@ -9,7 +9,9 @@ import type { Client, Reader } from "#kube/client.ts";
 import { RESTARTED_AT_ANNOTATION, restarted, restartPatch } from "#rules/fleet/restarts.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
+  causeAnnotations,
   describeMatches,
+  hasHeldChange,
   hasOnlyFailed,
   previousRevision,
   type Revision,
@@ -96,23 +98,33 @@ export function undoWarning({ spec }: Fleet, revision: Revision): string | undef
   return [rollbackWarning(revision), lost.length > 0 && refusal, ...stops].filter(Boolean).join("; ") || undefined;
 }
 
-/** Restores a revision's template. Returns `fleet` itself if it already has that template. */
+/** True if a return to `revision` only discards the change that a pause holds back. */
+export const discardsChange = (fleet: Fleet, { number }: Revision): boolean =>
+  hasHeldChange(fleet) && number === fleet.status?.rollout?.revision;
+
+/**
+ * Restores a revision's template. In a paused fleet, that can only take the place of a change that is waiting.
+ * Returns `fleet` itself if it already has that template.
+ */
 export async function undoRollout(client: Client, fleet: Fleet, revision: Revision): Promise<Fleet> {
   if (semanticEqual(fleet.spec.template, revision.template)) return fleet;
-  requireUnpaused(fleet, "roll back");
+  if (!hasHeldChange(fleet)) requireUnpaused(fleet, "roll back");
   const { namespace = "", name = "", uid = "", annotations } = fleet.metadata;
-  const cause = [`Undo to revision ${revision.number}`, revision.changeCause?.replace(UNDO_PREFIX, "")];
+  const { number, changeCause, template } = revision;
+  const undone = [`Undo to revision ${number}`, changeCause?.replace(UNDO_PREFIX, "")].filter(Boolean).join(": ");
+  const cause = discardsChange(fleet, revision) ? changeCause : undone;
+  const pathOf = (key: string): string => `/metadata/annotations/${key.replace("/", "~1")}`;
   // A merge patch would keep the fields that only the newer template has.
   const operations: JsonPatchOperation[] = [
     { op: "test", path: "/metadata/uid", value: uid },
-    { op: "replace", path: "/spec/template", value: revision.template as unknown as JsonValue },
+    { op: "replace", path: "/spec/template", value: template as unknown as JsonValue },
     ...(annotations ? [] : [{ op: "add", path: "/metadata/annotations", value: {} } as const]),
-    {
-      op: "add",
-      path: `/metadata/annotations/${CHANGE_CAUSE_ANNOTATION.replace("/", "~1")}`,
-      value: cause.filter(Boolean).join(": "),
-    },
   ];
+  if (cause !== undefined)
+    for (const [key, value] of Object.entries(causeAnnotations(cause, template)))
+      operations.push({ op: "add", path: pathOf(key), value });
+  else if (annotations?.[CHANGE_CAUSE_ANNOTATION] !== undefined)
+    operations.push({ op: "remove", path: pathOf(CHANGE_CAUSE_ANNOTATION) });
   return client.patch(FLEETS, namespace, name, { type: "json", operations });
 }
 
@@ -142,10 +154,8 @@ export async function restartRollout(
   // The time has whole seconds, and must differ from that of the last restart.
   const sinceLast = now - Date.parse(template.metadata?.annotations?.[RESTARTED_AT_ANNOTATION] ?? "");
   const time = Math.abs(sinceLast) < 2000 ? Math.max(now, now - sinceLast + 1000) : now;
-  const annotations = {
-    [CHANGE_CAUSE_ANNOTATION]: "stadion rollout restart",
-    ...annotationsFor?.(restarted(template, time)),
-  };
+  const next = restarted(template, time);
+  const annotations = { ...causeAnnotations("stadion rollout restart", next), ...annotationsFor?.(next) };
   return patchFleet(client, fleet, { ...restartPatch(time), metadata: { annotations } });
 }
 

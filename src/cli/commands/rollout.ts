@@ -6,6 +6,7 @@ import { namespaceFlag } from "#api/meta/wording.ts";
 import type { Client } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import {
+  discardsChange,
   findRevision,
   listRevisions,
   observedFleet,
@@ -94,8 +95,10 @@ export function addRollout(program: Command, session: Session): void {
   define<HistoryOptions>("history", "list the fleet's revisions", (client, fleet, options) =>
     printHistory(session, client, fleet, options),
   ).option("--revision <number>", "show this revision with its template", wholeNumber);
-  define<UndoOptions>("undo", "return to an earlier revision", (client, fleet, options) =>
-    undo(session, client, fleet, options),
+  define<UndoOptions>(
+    "undo",
+    "return to an earlier revision, or discard the change that a pause holds back",
+    (client, fleet, options) => undo(session, client, fleet, options),
   )
     .option("--to-revision <number>", "by default the newest stable revision of another build", wholeNumber)
     .option("--force", "proceed even if that revision's files, ConfigMaps or Secrets are gone");
@@ -142,6 +145,11 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   const revisions = await listRevisions(client, fleet);
   const context = undoContext(session, client);
   const revision = findRevision(fleet, revisions, options.toRevision ?? 0, await isInPlace(context, fleet));
+  if (discardsChange(fleet, revision))
+    return [
+      await undoRollout(client, fleet, revision),
+      `stays paused at revision ${revision.number}: the waiting change is discarded`,
+    ];
   const problems = await undoProblems(context, fleet, revisions, revision);
   const obstacles = problems.filter(({ needsForce }) => needsForce);
   if (obstacles.length > 0 && !options.force) {
@@ -155,6 +163,8 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   if (changed === fleet) return [fleet, `is already at revision ${number}`];
   const risk = undoWarning(fleet, revision);
   if (risk) session.terminal.err(`Warning: ${risk}`);
+  if (fleet.spec.paused)
+    return [changed, `rolls back to revision ${number} when it is resumed: the waiting change is discarded`];
   const world = await undoneWorldWarning(client, fleet, revision, session.commandPrefix);
   if (world) session.terminal.err(`Warning: ${world}`);
   await noteWait(session, client, changed);

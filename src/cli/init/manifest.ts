@@ -110,7 +110,7 @@ const FLEET_COMMENTS: Comments = {
     "A Fleet keeps game servers warm, so that a match gets one at once.\nThis file works on the local cluster and on Kubernetes.",
   [LOCAL_FOLDER_ANNOTATION]: "The local cluster uses this folder in place of the image. It is relative to this file.",
   [LOCAL_COPY_ANNOTATION]:
-    "It keeps a snapshot of the folder for each image tag, and starts each server in its own copy.\nAs on Kubernetes, what the game saves in its folder is deleted with the server.",
+    "It keeps a snapshot of the folder for each image tag, and starts each server in its own copy.\nAs on Kubernetes, the next server does not get what the game saves in its folder.",
   template: "A change to the template replaces idle servers gradually. Running matches finish on the old version.",
   protocol: "UDP, TCP or TCPUDP.",
   containerPort:

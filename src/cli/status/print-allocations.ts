@@ -11,6 +11,7 @@ import {
   type FleetRequests,
   titleOf,
 } from "#rules/allocation/allocation-status.ts";
+import { SERVER_IN_USE } from "#rules/fleet/rollout.ts";
 import { oneLine, textTable } from "../output.ts";
 
 const MAX_CAUSES = 4;
@@ -26,10 +27,12 @@ export function causeLines(label: string, cause: Cause, commandPrefix: string): 
 }
 
 /** Empty if the fleet is in its desired state. */
-export const progressOf = ({ status }: Fleet): string =>
-  ["WaitingForExit", "WaitingForPlayers", "Progressing", "ReplacementBlocked"]
-    .map((type) => conditionOf(status?.conditions, type)?.message)
-    .find(Boolean) ?? "";
+export function progressOf({ status }: Fleet): string {
+  const messageOf = (type: string): string | undefined => conditionOf(status?.conditions, type)?.message;
+  const wait = status?.rollout?.reason === SERVER_IN_USE ? status.rollout.message : undefined;
+  const waits = [messageOf("WaitingForExit"), messageOf("WaitingForPlayers"), wait];
+  return [...waits, messageOf("Progressing"), messageOf("ReplacementBlocked")].find(Boolean) ?? "";
+}
 
 /** Formats the allocation status for the terminal, and returns one string per paragraph. */
 export function describeAllocations(

@@ -65,6 +65,21 @@ test("the command for a match's log keeps the spaces of its ID", { tags: "main" 
   expect(formatExplanation(match as unknown as MatchExplanation, "stadion")).toContain("logs --match-id 'a  b'");
 });
 
+test.each([
+  [false, false],
+  [true, true],
+])("a fleet shows the output of a build that hangs (earlier failure in a match: %s, shown: %s)", (inMatch, isShown) => {
+  const fleet = {
+    ...{ kind: "Fleet", name: "arena", namespace: "default", summary: "", revision: 3 },
+    ...{ findings: [], causes: [], problems: [], unchecked: [], output: "cannot open the map", advice: "fix the map" },
+    failures: [{ gameServerName: "crashed", reason: "Crashed", inMatch, endedAt: time(1), revision: 2 }],
+    startingServer: { name: "hung", output: "waiting for the licence server" },
+  };
+  const text = formatExplanation(fleet as never, "stadion");
+  expect(text).toMatch(/hung \(revision 3\):\n +waiting for the licence server/);
+  expect([text.includes("cannot open the map"), text.includes("fix the map")]).toEqual([isShown, isShown]);
+});
+
 test("a command that exits at once with code 0 is not advised to load for longer", { tags: "main" }, () => {
   const after = (starting: number) => adviceFor({ reason: "NeverReady", exitCode: 0, stateSeconds: { starting } });
   expect(after(1)).toContain("read its output");

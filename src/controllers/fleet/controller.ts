@@ -18,7 +18,8 @@ import { decideOldServers, type OldServers, savesPersist } from "../decide-old-s
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
-import { decideGames, hasOneSave } from "./decide-alone.ts";
+import { decideGames, type Games, hasOneSave } from "./decide-alone.ts";
+import { isClosed } from "./decide-closed.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideMatches } from "./decide-matches.ts";
 import { decideRevision } from "./decide-revision.ts";
@@ -170,7 +171,7 @@ class FleetReconciler {
       hasBehavior: !!autoscaling?.hasBehavior,
       occupied: stopping.awaited.filter(waitsForPlayers).length,
       surges: this.#surges(fleet),
-      games: isOneSave && roles.old.length > 0 ? decideGames(fleet, sets, this.#serversOf, clock.now()) : undefined,
+      games: isOneSave && roles.old.length > 0 ? this.#gamesOf(fleet, sets) : undefined,
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -200,6 +201,12 @@ class FleetReconciler {
   readonly #serversOf = ({ metadata }: GameServerSet): readonly GameServer[] =>
     this.#options.informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "");
 
+  #gamesOf(fleet: Fleet, sets: readonly GameServerSet[]): Games {
+    const { informers, clock } = this.#options;
+    const nodeOf = ({ status }: GameServer) => informers.nodes.lister.get(status?.nodeName ?? "");
+    return decideGames({ fleet, sets, serversOf: this.#serversOf, nodeOf, now: clock.now() });
+  }
+
   /** A second game beside the match of a fleet of one would load an older save. */
   #surges(fleet: Fleet): boolean {
     const { gates, keepsFiles } = this.#options;
@@ -225,10 +232,14 @@ class FleetReconciler {
   async #carryOut(fleet: Fleet, plan: RolloutPlan, known: readonly GameServerSet[], awaited: number): Promise<boolean> {
     const { current, old, change, rejected, weight } = plan;
     const { sizes, remove } = decideSets(fleet, plan, this.#options.gates.RollingUpdateFix, awaited);
-    for (const set of old)
-      await this.#sets.scale(fleet, set, sizes.old.get(set) ?? set.spec.replicas, rejected.includes(set));
-    if (current) await this.#sets.follow(fleet, current, sizes.current, weight);
-    else if (change !== "Held") await this.#sets.create(fleet, known, sizes.current, weight);
+    for (const set of old) {
+      const replicas = sizes.old.get(set) ?? set.spec.replicas;
+      const share = { weight: rejected.includes(set) ? 0 : undefined, isClosed: isClosed(plan, set, replicas) };
+      await this.#sets.scale(fleet, set, replicas, share);
+    }
+    const share = { weight, isClosed: current && isClosed(plan, current, sizes.current) };
+    if (current) await this.#sets.follow(fleet, current, sizes.current, share);
+    else if (change !== "Held") await this.#sets.create(fleet, known, sizes.current, share);
     let isRemoved = true;
     for (const set of remove) if (!(await this.#sets.remove(fleet, set))) isRemoved = false;
     return isRemoved;

@@ -1,15 +1,14 @@
 /**
- * Keeps the revisions of a fleet with one save from running at the same time. A second game would load the save from before
- * the match, and write it back when it stops.
+ * Keeps the revisions of a fleet with one save from running at the same time. A second game would load an older save, and
+ * write it back when it stops. Even a Ready or loading game can have changes to save.
  */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { restartsAlone } from "#rules/fleet/restarts.ts";
+import type { Node } from "#api/core/node.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { hasPlayers } from "#rules/gameserver/player-wait.ts";
-import { decideOldServers, savesPersist } from "../decide-old-servers.ts";
-import type { Revisions } from "./decide-revision.ts";
+import { decideOldServers, isOnLostNode, savesPersist } from "../decide-old-servers.ts";
 
 /** What the games of a fleet with one save are doing, during a rollout. */
 export interface Games {
@@ -29,25 +28,22 @@ export function hasOneSave(fleet: Fleet, keepsFiles: boolean | undefined, maxRep
   return savesPersist(fleet, keepsFiles) && maxReplicas() <= 1;
 }
 
-/** `now` is in milliseconds since the epoch. */
-export function decideGames(
-  fleet: Fleet,
-  sets: readonly GameServerSet[],
-  serversOf: (set: GameServerSet) => readonly GameServer[],
-  now: number,
-): Games {
-  const { awaitsPlayers } = safeguardsOf(fleet);
-  const isInUse = (server: GameServer): boolean => !isDeletable(server) || (awaitsPlayers && hasPlayers(server));
-  return {
-    inUse: new Set(sets.filter((set) => serversOf(set).some(isInUse))),
-    running: new Set(sets.filter((set) => decideOldServers(serversOf(set), 0, now).awaited.length > 0)),
-  };
+interface GamesSnapshot {
+  readonly fleet: Fleet;
+  readonly sets: readonly GameServerSet[];
+  readonly serversOf: (set: GameServerSet) => readonly GameServer[];
+  readonly nodeOf: (server: GameServer) => Node | undefined;
+  /** Milliseconds since the epoch. */
+  readonly now: number;
 }
 
-/** The next value of `status.rollout.alone`. It lasts for the revision, and passes to the next if no server is Ready. */
-export function decideAlone(fleet: Fleet, { change, old, rollout }: Revisions, games: Games | undefined): boolean {
-  if (!games) return false;
-  const isNew = change === "Release" || change === "Undo";
-  if (fleet.status?.rollout?.alone && !(isNew && fleet.status.readyReplicas)) return true;
-  return fleet.spec.replicas === 1 && (old.some((set) => games.inUse.has(set)) || restartsAlone(fleet, rollout));
+export function decideGames({ fleet, sets, serversOf, nodeOf, now }: GamesSnapshot): Games {
+  const { awaitsPlayers } = safeguardsOf(fleet);
+  const isInUse = (server: GameServer): boolean => !isDeletable(server) || (awaitsPlayers && hasPlayers(server));
+  const isRunning = (set: GameServerSet): boolean =>
+    decideOldServers(serversOf(set), 0, now).awaited.some((server) => !isOnLostNode(server, nodeOf(server)));
+  return {
+    inUse: new Set(sets.filter((set) => serversOf(set).some(isInUse))),
+    running: new Set(sets.filter(isRunning)),
+  };
 }

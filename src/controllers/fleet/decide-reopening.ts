@@ -4,12 +4,10 @@
  * the same way.
  */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { isInCanary } from "#rules/fleet/rollout.ts";
+import { FIRST_START_MS, firstStartMs, isInCanary } from "#rules/fleet/rollout.ts";
 import type { Candidate } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 
-/** How long the first server may take to start, unless the template sets `lifetime.maxStartingSeconds`. */
-const MAX_START_SECONDS = 600;
 /** The limit once most servers have failed or cannot be pulled. The kubelet repeats a pull within it. */
 const DOUBTFUL_START_MS = 30_000;
 
@@ -37,8 +35,8 @@ function mayWork({ fleet, candidates, hasFailures }: ReopeningSnapshot): boolean
   if (candidates.every(({ state }) => state === "Failed")) return !hasFailures;
   // Without a node, a server has shown nothing, and `maxStartingSeconds` does not apply.
   const placed = candidates.filter(({ state }) => state !== "Unscheduled");
-  if (placed.length === 0) return candidates.every(({ ageMs }) => ageMs < MAX_START_SECONDS * 1000);
-  const startMs = (fleet.spec.template.spec.lifetime?.maxStartingSeconds ?? MAX_START_SECONDS) * 1000;
+  if (placed.length === 0) return candidates.every(({ ageMs }) => ageMs < FIRST_START_MS);
+  const startMs = firstStartMs(fleet);
   const viable = placed.filter(({ state, ageMs }) => state === "Up" || (state === "Starting" && ageMs < startMs));
   return 2 * viable.length >= placed.length || candidates.every(({ ageMs }) => ageMs < DOUBTFUL_START_MS);
 }

@@ -2,7 +2,7 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { restartsAlone } from "#rules/fleet/restarts.ts";
+import { hasReplacedFiles } from "#rules/fleet/restarts.ts";
 import { hasTemplateOf, matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
 import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
@@ -64,8 +64,8 @@ export function decideRevision(
   if (change === "Release" && fleet.spec.strategy?.canary) rollout = { ...rollout, canary: { step: 0 } };
   if (change !== "Held") rollout = { ...rollout, templateHash: hash };
 
-  // The revision before such a restart would start the same files, and keep the new one from being tried again.
-  const fallsBack = safeguardsOf(fleet).fallsBack && !(hasOneSave && restartsAlone(fleet, rollout));
+  // A revision whose files were overwritten would start the new ones, and keep the new one from being tried again.
+  const fallsBack = safeguardsOf(fleet).fallsBack && !(hasOneSave && hasReplacedFiles(fleet, rollout));
   const keepsFallback = fallsBack || rollout.abort !== undefined;
   const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
   return { change, current, old, fallback, rollout: withRoles(rollout, current, old, fallback) };

@@ -4,7 +4,7 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { hasTemplateOf, isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
-import { decideAlone, type Games } from "./decide-alone.ts";
+import type { Games } from "./decide-alone.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
@@ -62,7 +62,7 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const { current, old, fallback } = revisions;
   const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
   const candidates = observation?.candidates ?? [];
-  let rollout: RolloutStatus = { ...revisions.rollout, alone: decideAlone(fleet, revisions, games) || undefined };
+  let rollout: RolloutStatus = { ...revisions.rollout, alone: games && true };
   const fromZero = decideFromZero({ ...revisions, rollout, fleet, hasBehavior, candidates, hasFailures }) || undefined;
   rollout = { ...rollout, fromZero };
   const health = decideHealth(fleet, { ...revisions, rollout }, observation);
@@ -78,8 +78,6 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const up = availableReplicas + (observation?.completed ?? 0);
   const stage = decideStage({ ...revisions, fleet, rollout, health, games, needed, up });
   const rules = STAGES[stage];
-  // The stable revision must not return beside a match of the rejected one either.
-  if (rules.isRejected && games?.inUse.has(current)) rollout = { ...rollout, alone: true };
   const snapshot = { ...revisions, fleet, rollout, health, games, needed, up };
 
   // A reopening fleet has no old server to replace, so a few stragglers must not bring the old build back.

@@ -42,7 +42,7 @@ export type Stage = keyof typeof STAGES;
 export interface StageSnapshot extends Revisions {
   readonly fleet: Fleet;
   readonly health: Health;
-  /** Undefined unless the fleet keeps one save. */
+  /** Undefined unless the fleet keeps one save, and has an old set. */
   readonly games?: Games | undefined;
   /** The servers that the current revision needs, and how many of them have been available. */
   readonly needed: number;
@@ -75,8 +75,8 @@ export function decideStage(snapshot: StageSnapshot): Stage {
 const wasComplete = ({ fallback, rollout }: StageSnapshot): boolean =>
   rollout.phase === "Complete" && rollout.stableRevision !== undefined && !(fallback && rollout.alone);
 
-function waitsForOldServer({ fleet: { spec }, current, old, rollout, health, games }: StageSnapshot): boolean {
-  if (!rollout.alone || !games || !spec.replicas || spec.paused || health.trouble) return false;
+function waitsForOldServer({ fleet: { spec }, current, old, health, games }: StageSnapshot): boolean {
+  if (!games || !spec.replicas || spec.paused || health.trouble) return false;
   return !games.inUse.has(current) && old.some((set) => games.inUse.has(set));
 }
 
@@ -108,7 +108,7 @@ export type Sizing =
 export function decideSizing(stage: Stage, snapshot: StageSnapshot, rejected: readonly GameServerSet[]): Sizing {
   const { fleet, current, fallback, rollout, health, games } = snapshot;
   const { isCarried, isRejected } = STAGES[stage];
-  if (games && rollout.alone) {
+  if (games) {
     const isHeld = fleet.spec.paused && !current?.spec.replicas;
     return { mode: "Alone", games, carrier: isRejected || isHeld ? fallback : undefined };
   }
@@ -145,6 +145,10 @@ export function describeStage(stage: Stage, snapshot: StageSnapshot): RolloutSta
   const { revision, abort } = rollout;
   if (abort) return { phase: "Aborted", reason: abort.reason, message: abort.message };
   if (change === "Held") return PAUSED;
+  if (stage === "Untried" && fleet.spec.replicas && needed === 0 && rollout.stableRevision !== revision) {
+    const message = `revision ${revision} waits until an old server is no longer in use`;
+    return { phase: "Complete", reason: SERVER_IN_USE, message };
+  }
   if (stage === "Complete" || stage === "Untried")
     return { phase: "Complete", reason: "Complete", message: `revision ${revision} is rolled out` };
   if (stage === "Waiting") {

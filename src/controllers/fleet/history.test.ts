@@ -4,6 +4,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { findRevision, restartRollout, setPaused, undoRollout } from "#operations/rollout.ts";
 import { CHANGE_CAUSE_ANNOTATION, revisionsOf } from "#rules/fleet/rollout.ts";
 import { settled, update, versionOf, withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
@@ -38,6 +39,39 @@ test("records each template with its time and cause, and gives a reapplied templ
     { number: 3, name: first?.name, changeCause: "undo" },
   ]);
   expect(Date.parse(after[1]?.time ?? "")).toBeGreaterThan(Date.parse(first?.time ?? ""));
+});
+
+test("the cause of an undo or a restart does not describe another tool's later releases", async () => {
+  const world = await withFleet(fleetOf("arena", 1));
+  const { client } = world.api;
+  const fleet = () => client.get(FLEETS, "default", "arena");
+  const causeAfter = async (change: Promise<unknown>) => (await change.then(() => history(world))).at(-1)?.changeCause;
+  await causeAfter(update(world, "2"));
+  const first = findRevision(await fleet(), await history(world), 1);
+  expect(await causeAfter(undoRollout(client, await fleet(), first))).toBe("Undo to revision 1");
+  expect(await causeAfter(update(world, "3"))).toBeUndefined();
+  expect(await causeAfter(restartRollout(client, await fleet(), world.clock.now()))).toBe("stadion rollout restart");
+  expect(await causeAfter(update(world, "2"))).toBeUndefined();
+  expect(await causeAfter(annotate(world, "new map"))).toBe("new map");
+  expect(await causeAfter(update(world, "4"))).toBe("new map");
+});
+
+test.each([undefined, "new map"])("an undo discards a paused fleet's change, and keeps the cause %s", async (cause) => {
+  const world = await withFleet(fleetOf("arena", 2));
+  const { client } = world.api;
+  const fleet = () => client.get(FLEETS, "default", "arena");
+  await update(world, "2");
+  if (cause) await annotate(world, cause);
+  await settled(world);
+  const [revisions, servers] = [await history(world), await world.servers()];
+  await setPaused(client, await fleet(), true);
+  await update(world, "3");
+  await annotate(world, "unwanted");
+  const held = await history(world);
+  expect((await undoRollout(client, await fleet(), findRevision(await fleet(), held, 0))).spec.paused).toBe(true);
+  await history(world);
+  await setPaused(client, await fleet(), false);
+  expect([await history(world), await world.servers()]).toEqual([revisions, servers]);
 });
 
 test("a reapplied template keeps a former number as long as the revision that followed it is in the history", async () => {

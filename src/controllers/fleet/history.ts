@@ -11,6 +11,7 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { buildDigestOf, surplusRevisions } from "#rules/fleet/restarts.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
+  changeCauseOf,
   FORMER_NUMBERS_ANNOTATION,
   RELEASED_AT_ANNOTATION,
   type Revision,
@@ -71,7 +72,7 @@ export function createHistoryController(options: Omit<FleetOptions, "endings">):
 }
 
 async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "endings">, fleet: Fleet): Promise<void> {
-  const { namespace = "", annotations } = fleet.metadata;
+  const { namespace = "" } = fleet.metadata;
   const { revision = 0, stableRevision = 0, gameServerSet, stableGameServerSet } = fleet.status?.rollout ?? {};
   const templateOf = (set: string | undefined): Template | undefined =>
     informers.gameServerSets.lister.get(`${namespace}/${set}`)?.spec.template;
@@ -98,7 +99,7 @@ async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "e
   if (stable) await record(stableRevision, stable, unchanged);
   // The fleet's template and change cause may already belong to the next revision.
   if (templateHash(fleet.spec.template) === fleet.status?.rollout?.templateHash)
-    await record(revision, fleet.spec.template, () => annotations?.[CHANGE_CAUSE_ANNOTATION]);
+    await record(revision, fleet.spec.template, () => changeCauseOf(fleet));
   else {
     const current = templateOf(gameServerSet);
     if (current) await record(revision, current, unchanged);

@@ -7,9 +7,10 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { NODES } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { findRevision, listRevisions, restartRollout, undoRollout } from "#operations/rollout.ts";
-import { digestOf, RESTART_ALONE_ANNOTATION, restarted, restartPatch } from "#rules/fleet/restarts.ts";
+import { digestOf, REPLACED_FILES_ANNOTATION, restarted, restartPatch } from "#rules/fleet/restarts.ts";
 import { WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { fixed } from "#tests/controller-harness/release-fleets.ts";
@@ -19,8 +20,14 @@ const STOP_MS = 6000;
 const TURN_MS = 2000;
 const IMAGE = "/spec/template/spec/template/spec/containers/0/image";
 
-/** Each game needs `STOP_MS` to exit. */
-async function opened({ source = SAVES, replicas = 1, surge = false, spec = {} as Partial<Fleet["spec"]> } = {}) {
+/** Each game needs `stopMs` to exit. */
+async function opened({
+  source = SAVES,
+  replicas = 1,
+  surge = false,
+  stopMs = STOP_MS,
+  spec = {} as Partial<Fleet["spec"]>,
+} = {}) {
   const game = templateOf("good").spec;
   const template = {
     spec: { ...game, template: { spec: { ...game.template.spec, volumes: [{ name: "data", ...source }] } } },
@@ -40,7 +47,7 @@ async function opened({ source = SAVES, replicas = 1, surge = false, spec = {} a
     const now = world.clock.now();
     return all.filter(
       ({ metadata: { uid, deletionTimestamp } }) =>
-        !deletionTimestamp || now - stopping.getOrInsert(uid, now) >= STOP_MS,
+        !deletionTimestamp || now - stopping.getOrInsert(uid, now) >= stopMs,
     );
   };
   const patch = (change: JsonObject) => client.patch(FLEETS, "default", "arena", { type: "merge", patch: change });
@@ -137,14 +144,87 @@ describe("a release starts no second game", () => {
     expect(games).toEqual(["good", "good2", "good"]);
   });
 
-  test("and stops one that was starting when the old server was allocated", async () => {
-    const { traffic, games, stateAfter, release, setState } = await opened();
-    traffic.hangsNext = true;
-    await stateAfter(release("good2"), 4);
-    expect(await stateAfter(traffic.request())).toEqual(["Complete"]);
+  test.each([
+    ["Ready", true],
+    ["loading", true],
+    ["Ready", false],
+    ["loading", false],
+  ])("beside a server that is %s (safeguards %s)", { tags: "main" }, async (state, safeguards) => {
+    const { world, traffic, games, patch, stateAfter, release, setState } = await opened();
+    await patch({ metadata: { annotations: { "stadion.dev/safeguards": `${safeguards}` } } });
+    traffic.hangsNext = state === "loading";
+    if (traffic.hangsNext) expect(await stateAfter(setState("good", "Shutdown"), 10)).toEqual(["Complete"]);
+    expect(await stateAfter(release("good2"), 34)).toEqual(["Complete", "good2"]);
+    const restart = restartRollout(world.api.client, await traffic.fleet(), world.clock.now());
+    expect(await stateAfter(restart, 34)).toEqual(["Complete", "good2"]);
+    expect(await stateAfter(release("good"), 34)).toEqual(["Complete", "good"]);
+    expect(games).toEqual(["good", "good2", "good"]);
+  });
+});
+
+test("a release does not wait for the exit of a game on an unreachable node", async () => {
+  const { world, stateAfter, release } = await opened({ stopMs: Infinity });
+  await world.nodes.add("node-2");
+  const taints = [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }];
+  await world.api.client.patch(NODES, "", "node-1", { type: "merge", patch: { spec: { taints } } });
+  expect(await stateAfter(release("good2"), 10)).toContain("good2");
+});
+
+test("a release waits for a game that does not exit only for its grace period and 30 seconds", async () => {
+  const { games, stateAfter, release } = await opened({ stopMs: Infinity });
+  await stateAfter(release("good2"), 56);
+  expect(games).toEqual(["good"]);
+  expect(await stateAfter(undefined, 16)).toContain("good2");
+});
+
+describe("a rollout that began beside the old server, as one of 0.13.0 may have", () => {
+  async function begun(version: string) {
+    const arena = await opened({ source: { emptyDir: {} } });
+    arena.traffic.hangsNext = true;
+    await arena.stateAfter(arena.release(version), 4);
+    const persist = () => arena.patch({ metadata: { annotations: { "stadion.dev/always-wait-for-exit": "true" } } });
+    return { ...arena, persist };
+  }
+
+  test("finishes with the server that it has started", async () => {
+    const { world, traffic, stateAfter, persist } = await begun("good2");
+    const [starting] = traffic.hung;
+    await stateAfter(persist(), 4);
+    expect(await stateAfter(traffic.hung.clear(), 34)).toEqual(["Complete", "good2"]);
+    expect((await world.servers()).map(({ metadata }) => metadata.uid)).toEqual([starting]);
+  });
+
+  test("stops that server if the old one has been allocated", async () => {
+    const { traffic, games, stateAfter, setState, persist } = await begun("good2");
+    await traffic.request();
+    expect(await stateAfter(persist())).toEqual(["Complete"]);
     expect(await stateAfter(setState("good", "Shutdown"), 34)).toEqual(["Complete", "good2"]);
     expect(games).toEqual(["good", "good+good2", "good", "good2"]);
   });
+
+  test("keeps the old server if the release is blocked", async () => {
+    const { world, stateAfter, persist } = await begun("hangs");
+    expect(await stateAfter(undefined, 140, 10_000)).toEqual(["Blocked", "good"]);
+    const serving = (await world.servers()).filter((server) => versionOf(server) === "good");
+    expect(await stateAfter(persist())).toEqual(["Blocked", "good"]);
+    expect(await world.servers()).toEqual(serving);
+  });
+});
+
+test.each([
+  ["exits", 60, TURN_MS],
+  ["hangs", 700, 10_000],
+])("a Ready old build returns if the new one %s", async (build, seconds, turnMs) => {
+  const { games, stateAfter, release } = await opened();
+  expect(await stateAfter(release(build), seconds, turnMs)).toEqual(["Blocked", "good"]);
+  expect(games).toEqual(["good", build, "good"]);
+});
+
+test("with Recreate, a release says that it waits for the match", async () => {
+  const { traffic, stateAfter, endMatch } = await waiting("good2", { spec: { strategy: { type: "Recreate" } } });
+  expect((await traffic.rollout()).reason).toBe("ServerInUse");
+  expect(await stateAfter(endMatch())).toEqual(["Complete", "good2"]);
+  expect((await traffic.rollout()).reason).toBe("Complete");
 });
 
 describe("the old build returns after the new game has exited, and stays alone", () => {
@@ -183,7 +263,7 @@ describe("the old build returns after the new game has exited, and stays alone",
 
   test("after an abort during the new build's first match", async () => {
     const { traffic, games, stateAfter, release, setState } = await opened({ spec: { minReadySeconds: 60 } });
-    await stateAfter(release("good2"), 6);
+    await stateAfter(release("good2"), 16);
     await setState("good2", "Reserved");
     await stateAfter(undefined);
     games.length = 0;
@@ -221,7 +301,7 @@ test("a restart for changed files stops an idle game first, and keeps trying a b
   const now = world.clock.now();
   traffic.behavesAs = (server) => (server.status?.state === "Scheduled" ? "exits" : undefined);
   const digest = digestOf(restarted((await traffic.fleet()).spec.template, now));
-  const metadata = { annotations: { [RESTART_ALONE_ANNOTATION]: digest } };
+  const metadata = { annotations: { [REPLACED_FILES_ANNOTATION]: digest } };
   expect(await stateAfter(patch({ ...restartPatch(now), metadata }), 40)).toEqual(["Blocked"]);
   traffic.behavesAs = () => undefined;
   expect(await stateAfter(undefined, 30)).toEqual(["Complete", "good"]);

@@ -86,7 +86,7 @@ test.each([{}, { type: "RollingUpdate" }, { source: { emptyDir: {} }, waits: "tr
   },
 );
 
-test("a rolling update starts beside a running game, but not beside the old build's last save", async () => {
+test("a rolling update starts neither beside a running game, nor beside the old build's last save", async () => {
   const { world, traffic, readyAfter, exit } = await slowToStop({ type: "RollingUpdate" });
   const release = (image: string) =>
     world.api.client.patch(FLEETS, "default", "arena", {
@@ -96,10 +96,10 @@ test("a rolling update starts beside a running game, but not beside the old buil
       ],
     });
   await release("good2");
-  await traffic.idle(5000);
-  expect(await traffic.ready()).toContain("good2");
-  await traffic.idle(40_000);
+  expect(await readyAfter(5000)).toBe(0);
   await exit();
+  await traffic.idle(40_000);
+  expect(await traffic.ready()).toEqual(["good2"]);
 
   await traffic.request();
   expect(await readyAfter(6000)).toBe(0);

@@ -1,6 +1,7 @@
 /** Picks out what the cluster's diagnosis says of one fleet. The result is the JSON output of `stadion why FLEET`. */
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, StartProblem } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { END_REASONS } from "#api/endings/end-reason.ts";
@@ -11,6 +12,7 @@ import { unlessNotFound } from "#api/meta/status.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { diagnoseFleet } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { canUndo, SERVER_IN_USE } from "#rules/fleet/rollout.ts";
 import { startingServers } from "#rules/fleet/start-problems.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -45,6 +47,8 @@ export interface FleetExplanation extends Explanation {
   readonly unchecked: readonly Unchecked[];
   /** The one that `output` and `advice` are about comes first. Failures during a match follow, and then the rest, the newest first. */
   readonly failures: readonly Ending[];
+  /** The oldest starting server of the current revision, while that has neither a working server nor a recorded failure. */
+  readonly startingServer?: { readonly name: string; readonly output: string | undefined } | undefined;
   /** What to change, if the current revision's game listens on a port that the local cluster does not forward to. */
   readonly fixedPort?: string | undefined;
 }
@@ -78,6 +82,9 @@ export async function explainFleet(
   const limit = first && explainLimit(first, first.wrapperVerdict);
   const { readyReplicas = 0, allocatedReplicas = 0, rollout } = fleet?.status ?? {};
   const [facts] = factsOf({ ...snapshot, fleets: fleet ? [fleet] : [] });
+  const hasFailed = failures.some(({ revision }) => revision === rollout?.revision);
+  const starting = fleet && !hasFailed ? firstStart(fleet, objects) : undefined;
+  const isBlocked = starting && fleet && rollout?.phase === "Blocked" && canUndo(fleet, rollout.gameServerSet);
   return {
     kind: "Fleet",
     name,
@@ -93,6 +100,11 @@ export async function explainFleet(
     failures,
     ...(fleet && (await warningsOfFleet(client, fleet))),
     ...explainedBy(fleetRemedy(facts, failures), limit && { advice: `${limit.summary}. ${limit.advice}` }),
+    ...(isBlocked && { undoFleet: name }),
+    startingServer: starting && {
+      name: starting.metadata.name ?? "",
+      output: await source.tail(namespace, starting.metadata.name ?? "", starting.spec.container),
+    },
     fixedPort: checks.fixedPorts?.get(key),
     output,
     files: await keptFilesOf(source, first?.gameServerUID),
@@ -142,20 +154,30 @@ async function explainState(
   );
   const starting =
     !startProblem || startProblem.reason === "ServersStuck" ? await describeStart(source, fleet, objects) : [];
-  const findings = [...(state ? [state] : []), ...[...failing, ...distinct].map(lineOf), ...starting];
+  const wait =
+    fleet.status?.rollout?.reason === SERVER_IN_USE
+      ? [lineOf({ reason: SERVER_IN_USE, message: fleet.status.rollout.message ?? "" })]
+      : [];
+  const findings = [...(state ? [state] : []), ...wait, ...[...failing, ...distinct].map(lineOf), ...starting];
   return { conditions: notable.map(lineOf), state, startProblem, findings };
 }
 
-/** Says what the current revision is waiting for, if it has no working server. Its set reports that only after two minutes. */
-async function describeStart(source: Source, fleet: Fleet, { sets, servers }: ListedObjects): Promise<string[]> {
-  const { gameServerSet, revision } = fleet.status?.rollout ?? {};
+/** The oldest starting server of the current revision, if that has no working one. */
+function firstStart(fleet: Fleet, { sets, servers }: ListedObjects): GameServer | undefined {
+  const { gameServerSet } = fleet.status?.rollout ?? {};
   const { status } = sets.find(({ metadata }) => metadata.name === gameServerSet) ?? {};
-  if (!status?.replicas || status.readyReplicas || status.allocatedReplicas || status.reservedReplicas) return [];
-  const { namespace = "" } = fleet.metadata;
+  if (!status?.replicas || status.readyReplicas || status.allocatedReplicas || status.reservedReplicas)
+    return undefined;
   const own = servers.filter(({ metadata }) => metadata.labels?.[GAMESERVERSET_LABEL] === gameServerSet);
-  const [server] = startingServers(own).toSorted(byAge);
+  return startingServers(own).toSorted(byAge)[0];
+}
+
+/** Says what the current revision is waiting for. Its set reports that only after two minutes. */
+async function describeStart(source: Source, fleet: Fleet, objects: ListedObjects): Promise<string[]> {
+  const server = firstStart(fleet, objects);
   if (!server) return [];
-  const { name } = server.metadata;
+  const { revision } = fleet.status?.rollout ?? {};
+  const { name, namespace = "" } = server.metadata;
   const [pod] = await optional(
     source,
     "Pods",

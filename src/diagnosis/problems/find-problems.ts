@@ -20,6 +20,7 @@ import { readMatch } from "#rules/match/read.ts";
 import { nearestWord } from "#runtime/nearest-word.ts";
 import { describeFailure } from "../ends/describe-end.ts";
 import { hasServerFailed } from "../ends/observed-servers.ts";
+import { describeEmptyFleet } from "./empty-fleet.ts";
 import { fleetKeyOf, type Problem, type ProblemReason, type Subject } from "./problem.ts";
 
 export interface Evidence {
@@ -31,6 +32,8 @@ export interface Evidence {
   /** The newest first. */
   readonly endings: readonly { readonly namespace: string; readonly ending: Ending }[];
   readonly hostProblems: readonly Problem[];
+  /** The `namespace/name` of the local fleets that run in place. */
+  readonly inPlace?: ReadonlySet<string> | undefined;
   /** By `namespace/name` of the fleet. */
   readonly causes: ReadonlyMap<string, CauseReason | undefined>;
   /** False if the allocators' reports cannot be read, as on Agones. */
@@ -41,7 +44,7 @@ export interface Evidence {
   readonly now: number;
 }
 
-type Found = Pick<Problem, "reason" | "severity" | "message">;
+type Found = Pick<Problem, "reason" | "severity" | "message" | "isOwnText">;
 
 const error = (reason: ProblemReason, message: string): Found => ({ reason, severity: "error", message });
 const warning = (reason: ProblemReason, message: string): Found => ({ reason, severity: "warning", message });
@@ -85,7 +88,13 @@ export function findProblems(evidence: Evidence): Problem[] {
   const all = [
     ...fleets.flatMap((fleet) => {
       const own = { sets: setsOf.get(objectKey(fleet)) ?? [], servers: serversOf.get(objectKey(fleet)) ?? [] };
-      return about(subjectOf("Fleet", fleet, fleet.metadata.name), fleetProblems(fleet, { ...evidence, ...own }));
+      const runsInPlace = !!evidence.inPlace?.has(objectKey(fleet));
+      const empty = describeEmptyFleet(fleet, { ...evidence, ...own, runsInPlace });
+      const found = [
+        ...(empty ? [{ ...error("FleetEmpty", empty), isOwnText: true }] : []),
+        ...fleetProblems(fleet, { ...evidence, ...own }),
+      ];
+      return about(subjectOf("Fleet", fleet, fleet.metadata.name), found);
     }),
     ...evidence.hostProblems,
     ...autoscalers.flatMap((each) =>

@@ -3,6 +3,7 @@
 export const PROBLEM_TITLES = {
   RolloutAborted: "Rollout is aborted",
   RolloutBlocked: "Rollout is blocked",
+  FleetEmpty: "Release leaves the fleet empty",
   ServersDoNotStart: "Servers do not start",
   ReplacementBlocked: "Idle servers cannot be replaced",
   NoReadyServers: "No Ready servers",
@@ -34,6 +35,8 @@ export interface Problem extends Subject {
   readonly severity: "error" | "warning";
   /** It is complete without its title. It may quote a game's output, so treat it as untrusted text. */
   readonly message: string;
+  /** True if the message quotes no game, so that a notice may copy it. */
+  readonly isOwnText?: boolean;
   /** How many other servers of the fleet have the same problem. */
   readonly similar?: number;
   /** True if it only repeats its fleet's cause. */

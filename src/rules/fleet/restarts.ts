@@ -9,8 +9,8 @@ type Template = FleetSpec["template"];
 
 /** On a Fleet's template, as `kubectl rollout restart` sets it on a Deployment's. */
 export const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
-/** On a Fleet: the digest of a template that `run` restarted, because files of its build had changed. */
-export const RESTART_ALONE_ANNOTATION = "stadion.dev/restart-alone";
+/** On a Fleet: the digest of a template that `run` released after the files of the running build had been overwritten. */
+export const REPLACED_FILES_ANNOTATION = "stadion.dev/restart-alone";
 
 /** How many revisions a fleet's history keeps. */
 export const MAX_REVISIONS = 10;
@@ -50,9 +50,9 @@ export function restarted({ metadata, ...template }: Template, now: number): Tem
   return { ...template, metadata: { ...metadata, annotations } };
 }
 
-/** True if the fleet, should it keep one save, must stop its game before the current revision starts. An undo to it is an ordinary one. */
-export function restartsAlone({ metadata, spec }: Fleet, { restoredRevision }: RolloutStatus): boolean {
-  const digest = metadata.annotations?.[RESTART_ALONE_ANNOTATION];
+/** True if the current revision has overwritten the files of the one before it. An undo to it is an ordinary one. */
+export function hasReplacedFiles({ metadata, spec }: Fleet, { restoredRevision }: RolloutStatus): boolean {
+  const digest = metadata.annotations?.[REPLACED_FILES_ANNOTATION];
   return digest !== undefined && restoredRevision === undefined && digest === digestOf(spec.template);
 }
 

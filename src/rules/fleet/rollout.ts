@@ -13,6 +13,8 @@ import { safeguardsOf } from "./safeguards.ts";
 
 /** On a Fleet, and copied to its current revision: why the template changed. */
 export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
+/** On a Fleet: `DIGEST CAUSE`, for a cause that a command has written together with the template of that digest. */
+export const CAUSE_TEMPLATE_ANNOTATION = "stadion.dev/change-cause-for";
 /** On a revision: when it last became the current one. */
 export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
 /** On a ControllerRevision that was released again: its earlier numbers, separated by commas. */
@@ -20,8 +22,34 @@ export const FORMER_NUMBERS_ANNOTATION = "stadion.dev/former-revisions";
 /** On a Fleet: the latest request to promote or abort. The controller never removes it. */
 export const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
 
-/** The reason of a rollout that is `Complete`, but starts no server until the fleet's only one is no longer in use. */
+/** The reason of a rollout that is `Complete`, but starts no server until an old one is no longer in use. */
 export const SERVER_IN_USE = "ServerInUse";
+
+/** The default of `firstStartMs`. It is long, because a world can load slowly. */
+export const FIRST_START_MS = 600_000;
+
+/** How long a revision that has no old server beside it may take to start, before the stable one returns. */
+export function firstStartMs({ spec }: Fleet): number {
+  const seconds = spec.template.spec.lifetime?.maxStartingSeconds;
+  return seconds === undefined ? FIRST_START_MS : seconds * 1000;
+}
+
+/** The Fleet's annotations that give `template` a cause. */
+export const causeAnnotations = (cause: string, template: FleetSpec["template"]): Record<string, string> => ({
+  [CHANGE_CAUSE_ANNOTATION]: cause,
+  [CAUSE_TEMPLATE_ANNOTATION]: `${digestOf(template)} ${cause}`,
+});
+
+/** Why the fleet has its template. A command's cause stays on the Fleet when another tool changes the template, but no longer applies. */
+export function changeCauseOf({ metadata: { annotations = {} }, spec }: Fleet): string | undefined {
+  const cause = annotations[CHANGE_CAUSE_ANNOTATION];
+  const [, digest, written] = /^(\S+) (.*)$/s.exec(annotations[CAUSE_TEMPLATE_ANNOTATION] ?? "") ?? [];
+  return written === cause && digest !== digestOf(spec.template) ? undefined : cause;
+}
+
+/** True if a pause holds back a change of the template. */
+export const hasHeldChange = ({ spec, status }: Fleet): boolean =>
+  !!spec.paused && !!status?.rollout?.templateHash && status.rollout.templateHash !== templateHash(spec.template);
 
 /** One template in a fleet's history. */
 export interface Revision {
@@ -176,6 +204,7 @@ function isUnfinishedRelease(fleet: Fleet): boolean {
  * Where an undo goes by default: to the newest stable revision with another template. One whose matches have only failed
  * comes after the other stable ones. If there is none, it goes to the one that is most likely to work, but never to one
  * that was blocked, was aborted or failed. It skips the revisions that differ from the fleet's only by a restart.
+ * If a pause holds back a change, it goes to the revision before that change.
  *
  * @param runsInPlace a restart may have released other files, so nothing is skipped. The same goes for an unfinished restart.
  */
@@ -184,6 +213,7 @@ export function previousRevision(
   revisions: readonly Revision[],
   runsInPlace: boolean = false,
 ): Revision | undefined {
+  if (hasHeldChange(fleet)) return revisions.find(({ number }) => number === fleet.status?.rollout?.revision);
   const build = buildDigestOf(fleet.spec.template);
   const isOtherBuild = ({ template }: Revision): boolean => buildDigestOf(template) !== build;
   const earlier = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));

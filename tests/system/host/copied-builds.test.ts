@@ -40,7 +40,7 @@ test("each server has its own files, and an undo restores them after a broken re
   const args = ["--replicas=2", "--strategy=Recreate", ...build("arena")];
   expect(await cluster.tryStadion(["run", ...args], { cwd })).toMatchObject({
     code: 0,
-    err: expect.stringMatching(/deleted with the server.*arena-saves/s),
+    err: expect.stringMatching(/next server does not get.*arena-saves/s),
   });
   const matches = await Promise.all([play("arena", "a"), play("arena", "b")]);
   for (const match of matches) expect(match).toMatchObject({ version: "one", settings: match.name });

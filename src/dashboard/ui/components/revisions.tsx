@@ -126,7 +126,13 @@ export function RollBack({ view, revision: to, label, small, primary }: RollBack
         has a canary, a revision that is not stable goes through its steps.
       </p>
       <Diff fleet={fleet} to={to} />
-      {paused && <Notice tone="warning">The fleet is paused. Resume it first.</Notice>}
+      {paused && (
+        <Notice tone="warning">
+          {view.fleet.waitingImage === undefined
+            ? "The fleet is paused. Resume it first."
+            : "This discards the change that is waiting. The fleet stays paused until you resume it."}
+        </Notice>
+      )}
       <p class="muted">If a GitOps tool manages this fleet, revert the change in Git instead.</p>
     </Action>
   );

@@ -72,6 +72,12 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
             <p class="sentence">{rollout.message}</p>
           </Notice>
         )}
+        {rollout?.waits && (
+          <Notice tone="info">
+            <strong>Waiting</strong>
+            <p class="sentence">{rollout.message}</p>
+          </Notice>
+        )}
         {rollout?.paused && rollout.phase !== "Paused" && (
           <Notice tone="info">Paused. Template changes wait until you resume.</Notice>
         )}
@@ -111,6 +117,7 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
             {stopped && rollBack}
             {rollout.canPromote && !stopped && <Promote view={view} rollout={rollout} />}
             <Pause view={view} rollout={rollout} />
+            {fleet.waitingImage !== undefined && <Discard view={view} rollout={rollout} />}
             {rollout.canAbort && <Abort view={view} rollout={rollout} />}
             {!stopped && rollBack}
             {rollout.canPromote && stopped && <Promote view={view} rollout={rollout} />}
@@ -158,6 +165,25 @@ function Pause({ view, rollout: { paused, template, revision } }: Steering): VNo
         </p>
       )}
       {waitingImage !== undefined && <Diff fleet={fleet} fromNumber={revision} />}
+    </Action>
+  );
+}
+
+function Discard({ view, rollout: { template, revision } }: Steering): VNode | null {
+  const fleet = fleetRef(view);
+  const to = view.revisions.items.find(({ number }) => number === revision);
+  if (!to) return null;
+  return (
+    <Action
+      subject={fleetSubject(view, FLEET_FACTS.paused, FLEET_FACTS.template)}
+      label="Discard change"
+      title={`Discard the waiting change of ${fleet.name}?`}
+      confirm="Discard change"
+      run={() => post("roll-back", { ...fleet, template, to: to.name })}
+    >
+      <p>The fleet gets the template of revision {revision} back, and stays paused. No server is replaced.</p>
+      <Diff fleet={fleet} to={to} />
+      <p class="muted">If a GitOps tool manages this fleet, revert the change in Git instead.</p>
     </Action>
   );
 }
