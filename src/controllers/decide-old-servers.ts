@@ -60,22 +60,21 @@ interface SetSnapshot {
 export function decidePredecessors(snapshot: SetSnapshot): OldServers {
   const { fleet, servers, hasLostOwner, keepsFiles, maxReplicasOf, nodeOf, now } = snapshot;
   if (fleet?.spec.replicas !== 1 || (maxReplicasOf?.(fleet) ?? 1) > 1) return decideOldServers([], 0, now);
-  // A rolling update starts beside a running game, even one that only stays for its players.
+  // Only Recreate waits here for a server that stays for its players. A rolling update gives the set no replica meanwhile.
   const isRecreate = fleet.spec.strategy?.type === "Recreate";
   const isEnding = (server: GameServer): boolean =>
     isBeingDeleted(server) || isTerminal(server) || hasLostOwner(server) || (isRecreate && waitsForPlayers(server));
-  const ending = servers().filter(
-    (server) => isEnding(server) && !!server.status?.nodeName && !isOnLostNode(server, nodeOf(server)),
-  );
+  // A lost node reports no exit, so the fleet would stay empty for the whole grace period.
+  const isOnLostNode = (server: GameServer): boolean => {
+    const node = nodeOf(server);
+    return node ? isUnreachable(node) : !!server.status?.nodeName;
+  };
+  const ending = servers().filter((server) => isEnding(server) && !isOnLostNode(server));
   const saving = keepsFiles || alwaysAwaitsExits(fleet) ? ending : ending.filter(hasPersistentVolume);
   const { awaited, recheckAfterMs } = decideOldServers(saving, 0, now);
   // A change to another set's server causes no pass either.
   return { awaited, recheckAfterMs: recheckAfterMs ?? (awaited.length > 0 ? MAX_RECHECK_MS : undefined) };
 }
-
-/** A lost node reports no exit, so a fleet that waited for one would stay empty for the whole grace period. */
-export const isOnLostNode = ({ status }: GameServer, node: Node | undefined): boolean =>
-  node ? isUnreachable(node) : !!status?.nodeName;
 
 /** True if what the fleet's games save outlasts them. `keepsFiles`: that needs no volume. */
 export const savesPersist = (fleet: Fleet, keepsFiles: boolean | undefined): boolean =>

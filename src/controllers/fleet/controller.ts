@@ -18,7 +18,7 @@ import { decideOldServers, type OldServers, savesPersist } from "../decide-old-s
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
-import { decideGames, type Games, hasOneSave } from "./decide-alone.ts";
+import { decideGames, hasOneSave } from "./decide-alone.ts";
 import { isClosed } from "./decide-closed.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideMatches } from "./decide-matches.ts";
@@ -171,7 +171,7 @@ class FleetReconciler {
       hasBehavior: !!autoscaling?.hasBehavior,
       occupied: stopping.awaited.filter(waitsForPlayers).length,
       surges: this.#surges(fleet),
-      games: isOneSave && roles.old.length > 0 ? this.#gamesOf(fleet, sets) : undefined,
+      games: isOneSave && roles.old.length > 0 ? decideGames(fleet, sets, this.#serversOf) : undefined,
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -200,12 +200,6 @@ class FleetReconciler {
 
   readonly #serversOf = ({ metadata }: GameServerSet): readonly GameServer[] =>
     this.#options.informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "");
-
-  #gamesOf(fleet: Fleet, sets: readonly GameServerSet[]): Games {
-    const { informers, clock } = this.#options;
-    const nodeOf = ({ status }: GameServer) => informers.nodes.lister.get(status?.nodeName ?? "");
-    return decideGames({ fleet, sets, serversOf: this.#serversOf, nodeOf, now: clock.now() });
-  }
 
   /** A second game beside the match of a fleet of one would load an older save. */
   #surges(fleet: Fleet): boolean {

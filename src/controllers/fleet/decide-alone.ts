@@ -5,17 +5,14 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
-import type { Node } from "#api/core/node.ts";
 import { safeguardsOf } from "#rules/fleet/safeguards.ts";
-import { hasPlayers } from "#rules/gameserver/player-wait.ts";
-import { decideOldServers, isOnLostNode, savesPersist } from "../decide-old-servers.ts";
+import { hasPlayers, waitsForPlayers } from "#rules/gameserver/player-wait.ts";
+import { savesPersist } from "../decide-old-servers.ts";
 
 /** What the games of a fleet with one save are doing, during a rollout. */
 export interface Games {
   /** The sets with a server that is Allocated or Reserved, or has counted players. */
   readonly inUse: ReadonlySet<GameServerSet | undefined>;
-  /** The sets with a game that may still save. */
-  readonly running: ReadonlySet<GameServerSet>;
 }
 
 /**
@@ -28,22 +25,13 @@ export function hasOneSave(fleet: Fleet, keepsFiles: boolean | undefined, maxRep
   return savesPersist(fleet, keepsFiles) && maxReplicas() <= 1;
 }
 
-interface GamesSnapshot {
-  readonly fleet: Fleet;
-  readonly sets: readonly GameServerSet[];
-  readonly serversOf: (set: GameServerSet) => readonly GameServer[];
-  readonly nodeOf: (server: GameServer) => Node | undefined;
-  /** Milliseconds since the epoch. */
-  readonly now: number;
-}
-
-export function decideGames({ fleet, sets, serversOf, nodeOf, now }: GamesSnapshot): Games {
+export function decideGames(
+  fleet: Fleet,
+  sets: readonly GameServerSet[],
+  serversOf: (set: GameServerSet) => readonly GameServer[],
+): Games {
   const { awaitsPlayers } = safeguardsOf(fleet);
-  const isInUse = (server: GameServer): boolean => !isDeletable(server) || (awaitsPlayers && hasPlayers(server));
-  const isRunning = (set: GameServerSet): boolean =>
-    decideOldServers(serversOf(set), 0, now).awaited.some((server) => !isOnLostNode(server, nodeOf(server)));
-  return {
-    inUse: new Set(sets.filter((set) => serversOf(set).some(isInUse))),
-    running: new Set(sets.filter(isRunning)),
-  };
+  const isInUse = (server: GameServer): boolean =>
+    !isDeletable(server) || waitsForPlayers(server) || (awaitsPlayers && hasPlayers(server));
+  return { inUse: new Set(sets.filter((set) => serversOf(set).some(isInUse))) };
 }

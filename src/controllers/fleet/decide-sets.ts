@@ -62,15 +62,18 @@ function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number)
   return count === 0 ? object : { ...object, status: { ...object.status, readyReplicas } };
 }
 
-/** Gives the fleet's one server to `carrier`, or else to the current set, once the games of all other sets have exited. */
+/**
+ * Gives the fleet's one server to `carrier`, or else to the current set, once all other sets' servers are ending. That set then
+ * waits for their games to exit (`decidePredecessors`).
+ */
 function alone({ current, old }: RolloutPlan, games: Games, carrier: GameServerSet | undefined): Sizes {
   const chosen = carrier ?? current;
   const others = [...old, ...(current ? [current] : [])].filter((set) => set !== chosen);
-  const isGone = (set: GameServerSet): boolean =>
-    set.spec.replicas === 0 && replicaCounts(set).replicas === 0 && !isBehind(set) && !games.running.has(set);
+  const isEnding = (set: GameServerSet): boolean =>
+    set.spec.replicas === 0 && replicaCounts(set).replicas === 0 && !isBehind(set) && !games.inUse.has(set);
   // A game that started before another was allocated has an outdated save, so it must not stay for the next match.
   const stays = replicaCounts(chosen).spec > 0 && !others.some((set) => games.inUse.has(set));
-  const size = stays || games.inUse.has(chosen) || others.every(isGone) ? 1 : 0;
+  const size = stays || games.inUse.has(chosen) || others.every(isEnding) ? 1 : 0;
   const sizes = old.map((set) => [set, set === chosen ? size : 0] as const);
   return { current: carrier ? 0 : size, old: new Map(sizes.filter(([set, wanted]) => set.spec.replicas !== wanted)) };
 }

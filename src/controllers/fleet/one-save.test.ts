@@ -165,9 +165,10 @@ describe("a release starts no second game", () => {
 test("a release does not wait for the exit of a game on an unreachable node", async () => {
   const { world, stateAfter, release } = await opened({ stopMs: Infinity });
   await world.nodes.add("node-2");
+  expect(await stateAfter(release("good2"), 10)).toEqual(["Progressing"]);
   const taints = [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }];
   await world.api.client.patch(NODES, "", "node-1", { type: "merge", patch: { spec: { taints } } });
-  expect(await stateAfter(release("good2"), 10)).toContain("good2");
+  expect(await stateAfter(undefined, 10)).toContain("good2");
 });
 
 test("a release waits for a game that does not exit only for its grace period and 30 seconds", async () => {
