@@ -12,6 +12,7 @@ const OPTIONS = [
   "allocator-tokens",
   "metrics-port",
   "match-history-limit",
+  "tracing",
   "node-address",
   "node-cpu",
   "node-memory",

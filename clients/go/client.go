@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -37,6 +38,9 @@ type Options struct {
 	CA, CAFile string
 	// CertFile and KeyFile are the client certificate for mTLS, and its key.
 	CertFile, KeyFile string
+	// AddHeaders is called before each request, with the context of its call. Use it to pass a trace on.
+	// It must be safe for concurrent use. The client's own headers replace those with the same name.
+	AddHeaders func(ctx context.Context, header http.Header)
 }
 
 // Client is safe for concurrent use. Create one and share it, because it holds the connections and remembers which endpoints work.
@@ -81,7 +85,7 @@ func NewClient(options Options) (*Client, error) {
 		if err := checkURL(each, options); err != nil {
 			return nil, err
 		}
-		c.endpoints = append(c.endpoints, newEndpoint(each, credentials))
+		c.endpoints = append(c.endpoints, newEndpoint(each, credentials, options.AddHeaders))
 	}
 	return c, nil
 }

@@ -3,6 +3,7 @@ package allocator
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -48,8 +49,8 @@ func baseOf(url string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(url, "/"), allocationPath)
 }
 
-func newEndpoint(url string, c *credentials) *endpoint {
-	return &endpoint{url: url, transport: &transport{url: baseOf(url), credentials: c}, avoid: firstAvoid}
+func newEndpoint(url string, c *credentials, addHeaders func(context.Context, http.Header)) *endpoint {
+	return &endpoint{url: url, transport: &transport{url: baseOf(url), credentials: c, addHeaders: addHeaders}, avoid: firstAvoid}
 }
 
 func (e *endpoint) has(feature string) bool {

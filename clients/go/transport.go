@@ -37,6 +37,7 @@ type transportError struct {
 type transport struct {
 	url         string
 	credentials *credentials
+	addHeaders  func(context.Context, http.Header)
 	responses   activity
 
 	mu     sync.Mutex
@@ -94,6 +95,9 @@ func (t *transport) send(parent context.Context, body []byte, path, call string,
 	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), method, t.url+path, bytes.NewReader(body))
 	if err != nil {
 		return fail(err)
+	}
+	if t.addHeaders != nil {
+		t.addHeaders(parent, request.Header)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	// A little less than the limit, so that the allocator's own error still arrives.

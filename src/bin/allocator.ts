@@ -1,5 +1,6 @@
 /** The allocator service of a Kubernetes cluster: gRPC and REST for matchmakers, with mutual TLS or tokens. */
 import { ExpiryReporter } from "#allocation/report/expiry-reporter.ts";
+import { loadTracer } from "#allocation/report/load-tracer.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { type AllocatorService, openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
@@ -43,7 +44,8 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
     certificate && !config.disableMtls ? await loadClientAuthorities(config.clientCaDir, { clock, log }) : undefined;
   const store = config.allocatorTokens ? new TokenStore(surface.client, { clock, log }) : undefined;
   const reloaders = [certificate, clientAuthorities, store].filter((each) => each !== undefined);
-  const pipeline = configuredAllocator(config, { surface, gates, clock, log });
+  const tracer = await loadTracer("stadion-allocator", log);
+  const pipeline = configuredAllocator(config, { surface, gates, tracer, clock, log });
   const { allocate, matches, onOverload, onRejected, checkApi, runnables } = pipeline;
   const tls = certificate && { certificate, clientAuthorities };
   const reporting = { client: surface.client, registry: metrics?.registry, clock, log };

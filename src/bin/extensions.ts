@@ -1,6 +1,7 @@
 /** Serves the admission webhooks and the allocation API over HTTPS. Any number of replicas can run. */
 
 import { ExpiryReporter } from "#allocation/report/expiry-reporter.ts";
+import { loadTracer } from "#allocation/report/load-tracer.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
@@ -36,7 +37,8 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   const certificate = await loadCertificate({ certFile: config.certFile, keyFile: config.keyFile }, { clock, log });
   const waitLimit = followWaitLimit(config, { transport: surface.unmeasured, clock, log });
   const settings = { ...config, maxWaitingAllocations: waitLimit.current };
-  const { allocate, matches, runnables } = configuredAllocator(settings, { surface, gates, clock, log });
+  const tracer = await loadTracer("stadion-extensions", log);
+  const { allocate, matches, runnables } = configuredAllocator(settings, { surface, gates, tracer, clock, log });
   const countMistakes = surface.metrics && mistakeMetric(surface.metrics.registry);
   const registry = surface.metrics?.registry;
   const expiry = new ExpiryReporter({ server: "webhooks", tls: { certificate } }, { client, registry, clock, log });

@@ -6,6 +6,7 @@ import type { PortRange } from "#api/stadion/port-range.ts";
 import { usesNamedPipes } from "#net/http/local-socket.ts";
 import { StadionError } from "#operations/errors.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { otlpEndpointIn } from "#runtime/otlp-endpoint.ts";
 import type { AgentPort } from "./agent.ts";
 import { connect } from "./connection.ts";
 import { apiToken } from "./control-plane/api-token.ts";
@@ -36,6 +37,8 @@ export interface ClusterOptions {
   readonly allocatorAllowedHosts?: string;
   readonly allocatorClientPermissions?: string;
   readonly matchHistoryLimit?: number;
+  /** Exports spans as the `OTEL_*` variables of `env` say. Those alone may be meant for the caller's own program. */
+  readonly tracing?: boolean;
   readonly gamePorts: PortRange;
   readonly sdkPorts?: PortRange;
   /** Comma-separated. */
@@ -74,6 +77,8 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
         warn(
           `--${name}-port ${port} is within ${flag} ${first}-${last}: a game server that gets this TCP port cannot use it.`,
         );
+  const endpoint = options.tracing ? otlpEndpointIn(options.env) : undefined;
+  if (endpoint && endpoint.state !== "on") throw new StadionError("Usage", `cannot turn tracing on: ${endpoint.why}`);
   if (options.nodeAddress !== undefined) await checkResolves(options.nodeAddress);
   // The control plane starts beside the agent's takeover, and would change the store. An agent that is silent now is checked there.
   refuseOldAgent(await options.agent.identity().catch(() => undefined));
@@ -119,6 +124,7 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
         "allocator-name": options.nodeAddress ?? "",
         "metrics-port": metricsPort ?? unlessSet(DEFAULT_METRICS_PORT),
         "match-history-limit": options.matchHistoryLimit,
+        tracing: options.tracing === true,
         "min-port": gamePorts.first,
         "max-port": gamePorts.last,
         "feature-gates": options.featureGates,

@@ -80,7 +80,13 @@ export class ClusterHost {
       images = {},
       featureGates,
       allocatorTokens,
-    } = checkOptions<StartOptions>(options, { images: OBJECT, featureGates: TEXT, allocatorTokens: BOOLEAN });
+      tracing,
+    } = checkOptions<StartOptions>(options, {
+      images: OBJECT,
+      featureGates: TEXT,
+      allocatorTokens: BOOLEAN,
+      tracing: BOOLEAN,
+    });
     const imageMap = resolveImages(images, env.PATH ?? "");
     const crashed = new AbortController();
     const cluster = await openCluster({
@@ -95,6 +101,7 @@ export class ClusterHost {
       nodeMemory: "100Ti",
       featureGates,
       allocatorTokens,
+      tracing,
       ephemeral: true,
       onEvent: (event) => {
         if (event.type !== "restarting") return;

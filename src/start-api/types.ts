@@ -22,6 +22,8 @@ export interface StartOptions {
   readonly featureGates?: string;
   /** Makes `allocatorUrl` require a bearer token from `createToken`. Default: false. */
   readonly allocatorTokens?: boolean;
+  /** Exports OpenTelemetry spans to the endpoint in `OTEL_EXPORTER_OTLP_ENDPOINT`. Default: false. */
+  readonly tracing?: boolean;
 }
 
 export interface TokenOptions {

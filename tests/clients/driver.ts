@@ -20,6 +20,8 @@
  * `stored` is the ID of an allocate or getMatch command. The driver saves that result as JSON in its language's usual way,
  * loads it again, and passes it as the match. In `latencies`, `ms` can be null, or "Infinity" or "NaN" for those numbers.
  *
+ * A command with `traceparent` runs in that trace, which the driver passes on as its language's instrumentation does.
+ *
  * The loop of `endedMatches` reads its `file` in each round. That has `fault` ("throws" or "hangs") or `results`, each with
  * `match`, `stored`, or the `json` of a result. Before its reply, the loop sends lines with its `id` and an `event`:
  * `{ round: true }`, `{ end }` or `{ error, about }`. It takes `consumeMs` for each end.
@@ -75,7 +77,7 @@ export interface Loop {
 
 export interface Client {
   /** Without a fleet or selectors, the request is for the fleet `arena`. */
-  allocate(request?: Request): Call<Result>;
+  allocate(request?: Request, traceparent?: string): Call<Result>;
   confirm(match: MatchName | Stored, options?: Timeout): Call<unknown>;
   getMatch(match: MatchName | Stored, options?: Timeout): Call<Match & Stored>;
   waitForStop(match: MatchName | Stored, options?: Timeout): Call<Match>;
@@ -167,9 +169,9 @@ export class Driver {
         await Promise.all(calls.filter((id) => this.#pending.has(id)).map((of) => this.#send({ op: "cancel", of })));
         return this.#send({ op: "close", of: opened.id });
       },
-      allocate: (request = {}) => {
+      allocate: (request = {}, traceparent) => {
         const fleet = request.selectors ? undefined : "arena";
-        return call({ op: "allocate", request: { fleet, ...request } }, (result, id) => ({
+        return call({ op: "allocate", traceparent, request: { fleet, ...request } }, (result, id) => ({
           ...(result as Result),
           stored: id,
           confirm: (options) => this.#send({ op: "confirm", of: id, request: { ...options } }),

@@ -65,6 +65,8 @@ export class FaultProxy {
   readonly posts: Post[] = [];
   /** The header User-Agent of every request, also of probes. */
   readonly userAgents = new Set<string | undefined>();
+  /** The header traceparent of every POST request. */
+  readonly traceparents: unknown[] = [];
   connections = 0;
   readonly #target: string;
   readonly #server = createServer({ keepAliveTimeout: 0 }, (...call) => void this.#serve(...call).catch(() => {}));
@@ -106,6 +108,7 @@ export class FaultProxy {
     let body = await text(incoming);
     if (this.#stale.has(socket)) return void socket.resetAndDestroy();
     this.userAgents.add(incoming.headers["user-agent"]);
+    if (method === "POST") this.traceparents.push(incoming.headers.traceparent);
     let fault = url === "/matches/resolve" ? this.lookupFaults.shift() : undefined;
     // A lookup changes nothing, like a probe.
     if (method === "POST" && url !== "/matches/resolve") {

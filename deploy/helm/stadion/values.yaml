@@ -55,6 +55,12 @@ stadion:
   recordOutput: true
   # How many ended matches the cluster keeps. 0 turns the history off, and deletes it. See docs/reference/match-history.md.
   matchHistoryLimit: 10000
+  # OpenTelemetry spans of allocations and match calls. See docs/reference/tracing.md.
+  tracing:
+    # The URL of an OTLP/HTTP receiver, such as http://otel-collector.monitoring:4318. Empty: no tracing.
+    endpoint: ""
+    # A Secret in the release's namespace whose key `headers` has a list such as authorization=Bearer%20TOKEN.
+    headersSecret: ""
   # Clear the managedFields of the objects that the controller creates, which makes their updates cheaper. See docs/reference/helm-values.md.
   clearManagedFields: true
   # The field with which the game servers' disruption budget blocks evictions: minAvailable, or maxUnavailable as in Agones,

@@ -19,6 +19,7 @@ export interface AllocatorContext {
   readonly surface: Pick<KubernetesSurface, "client" | "metrics">;
   readonly gates: FeatureGates;
   readonly isProcessor?: boolean;
+  readonly tracer?: PipelineOptions["tracer"];
   /** These replace the connections to other clusters and to the processors. */
   readonly endpointsOf?: PipelineOptions["endpointsOf"];
   readonly processors?: Pick<ProcessorClientOptions, "addresses" | "connect">;
@@ -94,6 +95,7 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     client,
     gates,
     countCall,
+    tracer: context.tracer,
     endpointsOf: context.endpointsOf,
     maxApiWaits,
     minRequestLimit: config.minRequestLimit,

@@ -41,6 +41,7 @@ export const CONTROL_PLANE = {
     "max-port": port({ default: 8000, help: "last host port for game servers" }),
     "quick-start": text({ default: undefined, help: "the manifest of a fleet to create at startup" }),
     "num-workers": integer({ default: 64, min: 1, help: "number of workers per controller" }),
+    tracing: boolean({ default: false, help: "export spans to the endpoint in OTEL_EXPORTER_OTLP_ENDPOINT" }),
     ...historySettings,
     ...commonSettings,
   },

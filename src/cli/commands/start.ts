@@ -30,6 +30,7 @@ interface StartOptions {
   readonly allocatorClientPermissions?: string;
   readonly metricsPort?: number;
   readonly matchHistoryLimit?: number;
+  readonly tracing?: boolean;
   readonly nodeAddress?: string;
   readonly nodeCpu?: string;
   readonly nodeMemory?: string;
@@ -100,6 +101,7 @@ export function addStart(program: Command, session: Session, installation: Insta
       `how many ended matches to keep; ${DEFAULT_HISTORY_LIMIT} by default; 0 turns the history off, and deletes it`,
       within(wholeNumber, "0", `${MAX_HISTORY_LIMIT}`),
     )
+    .option("--tracing", "export OpenTelemetry spans to the endpoint in OTEL_EXPORTER_OTLP_ENDPOINT")
     .option(
       "--feature-gates <query>",
       "feature gates, such as 'PlayerTracking=true&CountsAndLists=false'",

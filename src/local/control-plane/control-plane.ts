@@ -6,6 +6,7 @@ import { Registry } from "@prometheus-io/client";
 import { AllocationEngine } from "#allocation/engine.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { loadTracer } from "#allocation/report/load-tracer.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
@@ -48,6 +49,7 @@ export interface ControlPlaneOptions extends ServiceSettings {
   readonly apiPort: number;
   readonly numWorkers: number;
   readonly matchHistoryLimit?: number;
+  readonly tracing?: boolean;
   readonly featureGates: string;
   /** A manifest file whose objects are created if they are missing. */
   readonly quickStart?: string;
@@ -61,6 +63,7 @@ export interface ControlPlaneOptions extends ServiceSettings {
 export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSignal): Promise<void> {
   const { dataDir, apiPort, quickStart, version, notify, log } = config;
   const gates = parseFeatureGates(config.featureGates);
+  const tracer = config.tracing ? await loadTracer("stadion", log) : undefined;
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   // Open both early: the store starts in its own thread, and the node agent is already trying to connect.
   const store = openStore(dataDir, { clock, log });
@@ -139,6 +142,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     metrics,
     countCall,
     replicaName: "local",
+    tracer,
     storeProblem: () => api.storeProblem(),
     clock,
     log,

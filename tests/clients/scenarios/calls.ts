@@ -48,6 +48,25 @@ export const CALLS: Scenarios = {
     });
   },
 
+  "every request of a call has its caller's trace, and no other": async (open) => {
+    const endpoints = [
+      await (await Cluster.open(BUSY)).endpoint(),
+      await (await Cluster.open("a", "b", "c", "d")).endpoint(),
+    ];
+    const url = endpoints.map((each) => each.url);
+    // Every other client of the Python driver blocks, and asks its clusters on threads.
+    for (const [at, client] of [await open({ url }), await open({ url })].entries()) {
+      const traceId = `${at + 1}`.repeat(32);
+      const { annotations } = await client.allocate({ matchId: `traced-${at}` }, `00-${traceId}-00f067aa0ba902b7-01`);
+      expect(annotations["stadion.dev/traceparent"]).toContain(traceId);
+      for (const { traceparents } of endpoints)
+        expect(new Set(traceparents.splice(0).map((each) => `${each}`.slice(3, 35)))).toEqual(new Set([traceId]));
+      const plain = await client.allocate({ matchId: `plain-${at}` });
+      expect(plain.annotations["stadion.dev/traceparent"]).toBeUndefined();
+      for (const { traceparents } of endpoints) traceparents.length = 0;
+    }
+  },
+
   "a request says that another cluster follows, and a retry that it follows overload": async (open) => {
     const [empty, busy] = [await (await Cluster.open(BUSY)).endpoint(), await (await Cluster.open("a")).endpoint()];
     busy.faults.push(OVERLOADED);

@@ -7,7 +7,7 @@ import time
 from ._activity import Activity
 from ._credentials import Credentials
 from ._response import Response
-from ._transport import PATH, Transport, TransportError
+from ._transport import PATH, AddHeaders, Transport, TransportError
 from .cancellation import Cancellation, run_blocking, start_thread
 from .errors import AllocatorError, NotAuthorizedError, OutcomeUnknownError, UnavailableError
 
@@ -24,9 +24,9 @@ LONG_OUTAGE = 5
 
 
 class Endpoint:
-    def __init__(self, url: str, credentials: Credentials) -> None:
+    def __init__(self, url: str, credentials: Credentials, add_headers: AddHeaders | None) -> None:
         self.url = url
-        self.transport = Transport(url, credentials)
+        self.transport = Transport(url, credentials, add_headers)
         self._credentials = credentials
         self.features: list[str] = []
         """From the header Stadion-Features. Empty for Agones, and before the first response."""

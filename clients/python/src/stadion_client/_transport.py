@@ -4,11 +4,13 @@ import asyncio
 import http.client
 import json
 import math
+import re
 import selectors
 import socket
 import ssl
 import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 from urllib.parse import urlsplit
@@ -20,6 +22,10 @@ from ._streams import IDLE_SECONDS, MAX_IDLE, MAX_RESPONSE_BYTES, TOO_LARGE, Pro
 from .cancellation import Cancellation, start_thread
 
 PATH = "/gameserverallocation"
+_HEADER_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)
+_OWN_HEADERS = {"host", "content-length"}
+
+type AddHeaders = Callable[[dict[str, str]], object]
 
 
 class TransportError(Exception):
@@ -31,7 +37,8 @@ class TransportError(Exception):
 
 
 class Transport:
-    def __init__(self, url: str, credentials: Credentials) -> None:
+    def __init__(self, url: str, credentials: Credentials, add_headers: AddHeaders | None) -> None:
+        self._add_headers = add_headers
         self._url = urlsplit(url)
         self._path = self._url.path.removesuffix("/").removesuffix(PATH)
         self._streams = Streams(self._url)
@@ -41,6 +48,19 @@ class Transport:
         self._idle: list[tuple[http.client.HTTPConnection, ssl.SSLContext, float]] = []
         self._responses = Activity()
         self._is_closed = False
+
+    def _added_headers(self, own: dict[str, str]) -> dict[str, str]:
+        """It leaves out a header that the client sets itself, or that HTTP cannot carry."""
+        if not self._add_headers:
+            return {}
+        added: dict[str, str] = {}
+        self._add_headers(added)
+        taken = _OWN_HEADERS | {name.lower() for name in own}
+        return {
+            name: value
+            for name, value in added.items()
+            if _HEADER_NAME.fullmatch(name) and name.lower() not in taken and value.isascii() and value.isprintable()
+        }
 
     async def send(
         self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str
@@ -58,6 +78,7 @@ class Transport:
             headers["Stadion-Call"] = call
         if token:
             headers["Authorization"] = f"Bearer {token}"
+        headers |= self._added_headers(headers)
         started, progress, path = time.monotonic(), Progress(), self._path + path
         try:
             if cancel:

@@ -1,6 +1,7 @@
 """Ends calls from another thread."""
 
 import asyncio
+import contextvars
 import threading
 from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import Future
@@ -50,7 +51,10 @@ async def sleep(seconds: float, cancel: Cancellation | None) -> None:
 
 
 def start_thread[T](work: Callable[[], T]) -> Future[T]:
-    """Unlike an executor, it never queues the work and does not delay the program's exit."""
+    """Unlike an executor, it never queues the work and does not delay the program's exit.
+
+    The work gets the caller's context variables, which hold its trace.
+    """
     future: Future[T] = Future()
     future.set_running_or_notify_cancel()
 
@@ -60,7 +64,7 @@ def start_thread[T](work: Callable[[], T]) -> Future[T]:
         except Exception as error:
             future.set_exception(error)
 
-    threading.Thread(target=run, name="stadion-client", daemon=True).start()
+    threading.Thread(target=contextvars.copy_context().run, args=(run,), name="stadion-client", daemon=True).start()
     return future
 
 

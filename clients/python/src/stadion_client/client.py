@@ -30,6 +30,7 @@ from ._open_matches import Report
 from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan, to_seats
 from ._retry_budget import RetryBudget
 from ._stop_wait import wait_for_stop
+from ._transport import AddHeaders
 from .cancellation import Cancellation, run_blocking
 from .errors import AllocatorError, CancelledError, UnavailableError, check
 from .model import MatchFilter, MatchName, Request, Seats
@@ -58,6 +59,7 @@ class AllocatorClient:
         ca_file: File = None,
         cert_file: File = None,
         key_file: File = None,
+        add_headers: AddHeaders | None = None,
     ) -> None:
         """Raises InvalidRequestError for bad options. It does not connect yet.
 
@@ -69,6 +71,8 @@ class AllocatorClient:
             token: From `stadion token create`. It needs an https URL, except on loopback.
             ca: The PEM certificates that sign the allocator's certificate. Default: the system's authorities.
             cert_file: The client certificate for mTLS.
+            add_headers: Gets an empty dictionary before each request, in the context of its call, and can add
+                headers to it. To pass a trace on, give `opentelemetry.propagate.inject`.
         """
         urls = [url] if isinstance(url, str) else list(url or ())
         check(urls, "url is required")
@@ -76,7 +80,7 @@ class AllocatorClient:
             _check_url(each, has_token=bool(token or token_file), has_certificates=bool(ca or ca_file or cert_file))
         _check_timeout(timeout)
         credentials = Credentials(token, token_file, ca, ca_file, cert_file, key_file)
-        self._endpoints = [Endpoint(each, credentials) for each in urls]
+        self._endpoints = [Endpoint(each, credentials, add_headers) for each in urls]
         self._same_cluster, self._namespace, self._timeout = same_cluster, namespace, timeout
         self._budget = RetryBudget()
         # Calls for the matches of a dead cluster must not use up the retries of allocations.

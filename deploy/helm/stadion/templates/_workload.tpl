@@ -89,6 +89,14 @@ RESERVED_SECRETS: {{ join "," . | quote }}
 {{- include "stadion.clientEnv" . }}
 {{- include "stadion.engineEnv" $root }}
 READINESS_SHUTDOWN_DURATION: {{ mul $readiness.periodSeconds $readiness.failureThreshold 2 }}s
+{{- $tracing := $root.Values.stadion.tracing | default dict }}
+{{- with $tracing.endpoint }}
+OTEL_EXPORTER_OTLP_ENDPOINT: {{ quote . }}
+{{- with $tracing.headersSecret }}
+{{- /* A missing Secret must not stop allocations. */}}
+OTEL_EXPORTER_OTLP_HEADERS: {secretKeyRef: {name: {{ quote . }}, key: headers, optional: true}}
+{{- end }}
+{{- end }}
 {{- if include "stadion.gate" (list $root "ProcessorAllocator") }}
 {{- with $root.Values.agones.allocator.processor }}
 PROCESSOR_GRPC_ADDRESS: {{ .grpc.address | default (printf "agones-processor.%s.svc" $root.Release.Namespace) | quote }}
@@ -181,7 +189,11 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             {{- range $key, $value := $env }}
             - name: {{ $key }}
+              {{- if and (kindIs "map" $value) (hasKey $value "secretKeyRef") }}
+              valueFrom: {{ toJson $value }}
+              {{- else }}
               value: {{ include "stadion.string" $value | quote }}
+              {{- end }}
             {{- end }}
             {{- with $values.env }}
             {{- toYaml . | nindent 12 }}

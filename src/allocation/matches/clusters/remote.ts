@@ -5,6 +5,7 @@ import { shown } from "#api/meta/quote.ts";
 import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { traceHeaders } from "../../call-context.ts";
 import { Refusal } from "../../failure.ts";
 import { fromErrorInfos } from "../../protocol/details.ts";
 import type { RemoteCluster } from "../../route/remote-cluster.ts";
@@ -29,14 +30,14 @@ const MAX_JOIN_MS = MAX_LOAD_SECONDS * 1000 + RESPONSE_TIMEOUT_MS;
  * endpoint. An only endpoint gets it twice.
  */
 export function remoteMatches(name: string, cluster: RemoteCluster): ServeMatches {
-  const serve: ServeMatches = async (method, request, { deadline, signal }) => {
+  const serve: ServeMatches = async (method, request, { deadline, signal, caller }) => {
     const endpoints = await cluster.endpoints().catch((error: unknown) => Promise.reject(failureIn(name, error)));
     let last: unknown;
     const tries = endpoints.length === 1 && !cluster.isDark ? [...endpoints, ...endpoints] : endpoints;
     for (const [at, endpoint] of tries.entries()) {
       try {
         await endpoint.connect(deadline.remainingMs / Math.max(1, endpoints.length - at), signal);
-        return await send(endpoint.transport as Transport, method, request, deadline.remainingMs, signal);
+        return await send(endpoint.transport as Transport, method, request, deadline.remainingMs, { signal, caller });
       } catch (error) {
         last = error;
         if (signal.aborted || deadline.hasPassed || failureIn(name, error).failure.info.reason !== "UNAVAILABLE") break;
@@ -56,7 +57,7 @@ async function joinIn(
   name: string,
   cluster: RemoteCluster,
   request: Input<"joinMatch">,
-  { deadline, signal }: MatchCall,
+  { deadline, signal, caller }: MatchCall,
 ): Promise<Output<"joinMatch">> {
   const endpoints = await cluster.endpoints().catch((error: unknown) => Promise.reject(failureIn(name, error)));
   // The rest of the time is for the response, so that a refusal at the deadline reaches the caller.
@@ -70,7 +71,9 @@ async function joinIn(
       continue;
     }
     return limit
-      .run(signal, (own) => send(endpoint.transport as Transport, "joinMatch", request, limit.remainingMs, own))
+      .run(signal, (own) =>
+        send(endpoint.transport as Transport, "joinMatch", request, limit.remainingMs, { signal: own, caller }),
+      )
       .catch((error: unknown) => Promise.reject(joinFailureIn(name, error)));
   }
   throw failureIn(name, last);
@@ -91,13 +94,16 @@ function send<M extends Method>(
   method: M,
   request: Input<M>,
   timeoutMs: number,
-  signal: AbortSignal,
+  { signal, caller }: Pick<MatchCall, "signal" | "caller">,
 ): Promise<Output<M>> {
   const call = createClient(MatchService, transport)[method] as (
     request: unknown,
     options: object,
   ) => Promise<Output<M>>;
-  return call(request, { signal, headers: { "grpc-timeout": `${Math.max(1, Math.ceil(timeoutMs))}m` } });
+  return call(request, {
+    signal,
+    headers: { "grpc-timeout": `${Math.max(1, Math.ceil(timeoutMs))}m`, ...traceHeaders(caller) },
+  });
 }
 
 /** The reasons that describe the match, and are passed on to the caller. Any other error is about the cluster. */

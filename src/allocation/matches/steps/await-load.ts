@@ -8,6 +8,7 @@ import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/ma
 import { hasParameters, SUSPECTED_PARAMETERS } from "#rules/allocation/parameters.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
 import { beganWithLoad, isLoaded } from "#rules/match/read.ts";
+import { traceIdOf } from "#rules/match/times.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -91,8 +92,9 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
     if (status.replayed || call.signal.reason === SHUTTING_DOWN) return;
     const own = { ...call, deadline: Deadline.after(clock, 2 * LOAD_WAIT_MS), signal: new AbortController().signal };
     const gsKey = `${namespace}/${status.gameServerName}`;
+    const traceId = traceIdOf(call.caller.traceparent);
     send("abandonLoad", namespace, status, own).then(
-      () => log?.warn({ gsKey }, "allocated a game server, but its caller did not wait until it had loaded"),
+      () => log?.warn({ gsKey, traceId }, "allocated a game server, but its caller did not wait until it had loaded"),
       (error: unknown) => log?.warn({ error, gsKey }, "cannot label the game server"),
     );
   };

@@ -25,6 +25,7 @@ import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
 import { gracePeriodMs } from "#rules/gameserver/stopping.ts";
 import { recordedEnd } from "#rules/match/end-cause.ts";
+import { timesOf } from "#rules/match/times.ts";
 import { resetAsShutdown } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -365,7 +366,8 @@ export class EndingTracker implements Runnable {
     stopping.settle(report.ending);
     const recentMatches = isFailedMatch(report.ending) && this.#matches.failed(stopping.server);
     const ended = recentMatches ? { ...report, ending: { ...report.ending, recentMatches } } : report;
-    this.#options.log.info({ gsKey: objectKey(stopping.server), ending: ended.ending }, "GameServer ended");
+    const traceId = ended.ending.inMatch ? timesOf(stopping.before ?? stopping.server)?.traceId : undefined;
+    this.#options.log.info({ gsKey: objectKey(stopping.server), ending: ended.ending, traceId }, "GameServer ended");
     for (const listener of this.#listeners) listener(ended);
   }
 

@@ -30,6 +30,7 @@ Monitor.Enter(Console.Out);
 async Task Serve(JsonNode command)
 {
     var (id, of) = ((int)command["id"]!, (int?)command["of"] ?? 0);
+    using var trace = (string?)command["traceparent"] is { } parent ? new System.Diagnostics.Activity("call").SetParentId(parent).Start() : null;
     try
     {
         Console.WriteLine(JsonSerializer.Serialize(new { id, result = await Run(command, id, of) }, json));

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ type command struct {
 	ID, Of, Stored int
 	Match          allocator.MatchName
 	Op, File       string
+	Traceparent    string
 	ConsumeMs      time.Duration
 	Options        struct {
 		allocator.Options
@@ -54,11 +56,18 @@ var kinds = map[string]error{
 
 var objects, cancellations sync.Map
 
+type traceKey struct{}
+
 func run(ctx context.Context, c command, object any) (any, error) {
 	switch c.Op {
 	case "open":
 		options := c.Options.Options
 		options.URLs, options.Timeout = c.Options.URL, c.Options.TimeoutMs*time.Millisecond
+		options.AddHeaders = func(ctx context.Context, header http.Header) {
+			if trace, _ := ctx.Value(traceKey{}).(string); trace != "" {
+				header.Set("traceparent", trace)
+			}
+		}
 		client, err := allocator.NewClient(options)
 		objects.Store(c.ID, client)
 		return nil, err
@@ -227,7 +236,7 @@ func serve(ctx context.Context, c command) map[string]any {
 	if c.Request.TimeoutMs > 0 {
 		timeout = c.Request.TimeoutMs * time.Millisecond
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, traceKey{}, c.Traceparent), timeout)
 	defer cancel()
 	object, _ := objects.Load(c.Of)
 	result, err := run(ctx, c, object)

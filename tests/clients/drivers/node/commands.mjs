@@ -1,4 +1,6 @@
 // Runs the commands of ../../driver.ts.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { subscribe } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
@@ -6,6 +8,11 @@ import { inspect } from "node:util";
 const clients = new Map();
 const results = new Map();
 const cancellations = new Map();
+const trace = new AsyncLocalStorage();
+
+subscribe("http.client.request.created", ({ request }) => {
+  if (trace.getStore()) request.setHeader("traceparent", trace.getStore());
+});
 
 function describe(error, client) {
   const kind = error.name === "AbortError" ? "Cancelled" : error.name.replace(/Error$/, "");
@@ -71,7 +78,7 @@ function revive(name, value) {
 export function serve(AllocatorClient, line, write) {
   const command = JSON.parse(line, revive);
   const reply = (fields) => write(JSON.stringify({ id: command.id, ...fields }));
-  run(AllocatorClient, command, reply).then(
+  trace.run(command.traceparent, run, AllocatorClient, command, reply).then(
     (result) => reply({ result }),
     (error) => reply({ error: describe(error, clients.get(command.of)) }),
   );

@@ -11,6 +11,7 @@ import time
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Any, cast
 
@@ -21,6 +22,13 @@ cancellations: dict[int, Callable[[], object]] = {}
 is_blocking: dict[int, bool] = {}
 tasks: set[asyncio.Task[None]] = set()
 output = threading.Lock()
+trace = ContextVar("trace", default="")
+
+
+def add_headers(headers: dict[str, str]) -> None:
+    if trace.get():
+        # The client must leave out the last two.
+        headers.update({"traceparent": trace.get(), "content-length": "1", "baggage": "a\r\n\r\nb"})
 
 
 def arguments(given: dict[str, Any], **converters: Callable[[Any], Any]) -> dict[str, Any]:
@@ -139,7 +147,7 @@ async def follow(client: stadion.AllocatorClient, number: int, command: dict[str
 
 async def run(number: int, op: str, command: dict[str, Any]) -> object:
     if op == "open":
-        objects[number] = stadion.AllocatorClient(**arguments(command["options"]))
+        objects[number] = stadion.AllocatorClient(**arguments(command["options"]), add_headers=add_headers)
         is_blocking[number] = sum(isinstance(it, stadion.AllocatorClient) for it in objects.values()) % 2 == 0
         return None
     if op == "cancel":
@@ -168,6 +176,7 @@ async def run(number: int, op: str, command: dict[str, Any]) -> object:
 
 
 async def serve(command: dict[str, Any]) -> None:
+    trace.set(command.get("traceparent", ""))
     try:
         reply = {"result": await run(command["id"], command["op"], command)}
     except BaseException as error:
