@@ -1,5 +1,7 @@
 /** The list of running and ended matches, and the page of one match. */
 import type { Event } from "#api/core/event.ts";
+import { logLinkOf, logUrlIn } from "#api/endings/log-link.ts";
+import { matchTimeline } from "#api/endings/match-timeline.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { totalsOf } from "#diagnosis/ends/match-history.ts";
@@ -12,7 +14,7 @@ import { type HistoryGap, HOUR_MS, type Hour, type MatchesView, type MatchRow } 
 import { endedEntries, endedMatchRow, type MatchEntry, runningEntries, runningMatchRow } from "./match-rows.ts";
 import { MAX_CHOICES, type Ref, type View } from "./protocol.ts";
 import { findRefusals } from "./refusal-rows.ts";
-import { paginate, refOf } from "./summaries.ts";
+import { isShortened, paginate, refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
 
 const CHARTED_HOURS = 24;
@@ -111,9 +113,19 @@ function hoursOf(ended: readonly MatchEntry[], fleet: string, gaps: readonly Per
   });
 }
 
-export function matchView({ cache, query, eventsOf }: ViewContext): View {
+function logLinkTo(match: MatchRow, { cache, now }: ViewContext): string | undefined {
+  const { namespace, name: server } = match.server;
+  // A link that changed with every frame would have to be sent again.
+  const present = match.endedAt ? [] : [Math.ceil(now / HOUR_MS) * HOUR_MS];
+  const times = [...matchTimeline(match).map(({ time }) => time), ...present];
+  const matchId = isShortened(match.matchId) ? undefined : match.matchId;
+  return logLinkOf(logUrlIn(cache.histories.in(namespace)), { namespace, server, matchId, times });
+}
+
+export function matchView(context: ViewContext): View {
+  const { cache, query, eventsOf } = context;
   const match = findMatchRow(cache, query, eventsOf);
-  if (match) return { type: "match", match };
+  if (match) return { type: "match", match, logLink: logLinkTo(match, context) };
   return isHistoryLoading(cache)
     ? { type: "loading", message: "" }
     : { type: "missing", message: `This match of game server ${query.name} is no longer known.` };

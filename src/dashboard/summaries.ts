@@ -15,6 +15,8 @@ const MAX_TEXT_LENGTH = 500;
 export const shorten = (text: string): string =>
   text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
 
+export const isShortened = (text: string): boolean => text.length > MAX_TEXT_LENGTH;
+
 /** Without `eligibilityOf`, no server is Unavailable. */
 export function phaseOf(server: GameServer, eligibilityOf?: EligibilityOf): Phase {
   const state = server.status?.state;

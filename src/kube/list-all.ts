@@ -38,3 +38,6 @@ export async function listAll<T extends KubeObject>(
   }
   return { ...first, metadata: { resourceVersion: first.metadata.resourceVersion }, items };
 }
+
+/** The `accept` of a list whose objects need only their metadata. */
+export const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io,application/json";

@@ -1,5 +1,6 @@
 /** Derives values.schema.json from values.yaml. A value has the type of its default unless a rule below narrows it. */
 import { MAX_HISTORY_LIMIT } from "#api/endings/history-limits.ts";
+import { LOG_URL_PATTERN, MAX_LOG_URL_LENGTH } from "#api/endings/log-link.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 
 /** `helm upgrade --reuse-values` lacks the values that an earlier release did not have, such as `recordOutput`. */
@@ -13,6 +14,7 @@ const MAY_BE_ABSENT = [
   "minAvailable",
   "recordOutput",
   "matchHistoryLimit",
+  "logUrl",
   "clearManagedFields",
   "evictionBudget",
   "clientPermissions",
@@ -63,6 +65,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.additionalPortRanges$/, mapOf({ ...listOf(PORT), minItems: 2, maxItems: 2 })],
   [/\.matchHistoryLimit$/, { type: "integer", minimum: 0, maximum: MAX_HISTORY_LIMIT }],
   [/\.tracing\.endpoint$/, matching("^$|^https?://[^\\s/?#@]+(/[^\\s?#]*)?$")],
+  [/\.logUrl$/, { ...matching(`^$|${LOG_URL_PATTERN}`), maxLength: MAX_LOG_URL_LENGTH }],
   [/\.headersSecret$/, matching("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?)?$")],
   [/\.unallocatedStatusCode$/, { type: "integer", minimum: 200, maximum: 599 }],
   [/\.(initialDelaySeconds|cleanupJobTTL|rateLimit|replicas)$/, { type: "integer", minimum: 0 }],

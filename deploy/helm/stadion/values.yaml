@@ -55,6 +55,8 @@ stadion:
   recordOutput: true
   # How many ended matches the cluster keeps. 0 turns the history off, and deletes it. See docs/reference/match-history.md.
   matchHistoryLimit: 10000
+  # The template for links to a game's log in your log store. See docs/reference/match-history.md.
+  logUrl: ""
   # OpenTelemetry spans of allocations and match calls. See docs/reference/tracing.md.
   tracing:
     # The URL of an OTLP/HTTP receiver, such as http://otel-collector.monitoring:4318. Empty: no tracing.

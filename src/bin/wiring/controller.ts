@@ -28,6 +28,7 @@ export function controllerOptions(
     taints: nodeTaints(config),
     consolidateAfterMs: config.consolidateAfter,
     historyLimit: config.matchHistoryLimit,
+    logUrl: config.logUrl,
     systemNamespace: config.podNamespace,
     pod: {
       version,

@@ -1,6 +1,7 @@
 /** Settings of the programs that run in Kubernetes. */
 
 import { isIP } from "node:net";
+import { isLogUrl, LOG_URL_RULE } from "#api/endings/log-link.ts";
 import { boolean, duration, integer, number, oneOf, port, text } from "#runtime/config.ts";
 import { apiWaitSettings, commonSettings, engineSettings, historySettings } from "./settings-common.ts";
 import { gamePodSettings, nodeSdkHost } from "./settings-game-pods.ts";
@@ -83,6 +84,14 @@ export const CONTROLLER = {
       help: "maximum starting (not yet Ready) GameServers per GameServerSet",
     }),
     ...historySettings,
+    "log-url": {
+      ...text({
+        default: undefined,
+        help: "the template for links to a game's log in a log store; needs the match history",
+      }),
+      kind: LOG_URL_RULE,
+      parse: (value: string) => (isLogUrl(value) ? value : undefined),
+    },
     ...consolidationSettings,
     ...gamePodSettings,
     "leader-election": boolean({

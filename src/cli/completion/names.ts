@@ -5,6 +5,7 @@ import { GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { objectsOf, valueAt } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
+import { METADATA_ONLY } from "#kube/list-all.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { AgentPort } from "#local/agent.ts";
@@ -19,7 +20,6 @@ import type { NameQuery } from "./complete.ts";
 /** The shell is blocked meanwhile. */
 export const TIMEOUT_MS = 2000;
 export const MAX_NAMES = 2000;
-const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io,application/json";
 
 /** Offered when no cluster responds. */
 const USUAL_KINDS = [

@@ -5,6 +5,9 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isNotFound, isUnavailable, type StatusError } from "#api/meta/status.ts";
+import { explainServer } from "#diagnosis/explain/explain.ts";
+import { logLinkLines } from "#diagnosis/explain/log-link.ts";
+import { sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
 import { programName } from "#operations/hints.ts";
@@ -67,10 +70,11 @@ export async function copyLog(context: LogContext, name: string, prefix = ""): P
 
 /** Explains why no log is available. */
 async function withoutProcess(
-  { connection: { client }, session, options: { namespace } }: LogContext,
+  { connection, session, options: { namespace } }: LogContext,
   name: string,
   cause: StatusError,
 ): Promise<unknown> {
+  const { client } = connection;
   try {
     const server = await client.get(GAMESERVERS, namespace, name);
     if (isDevelopment(server))
@@ -100,10 +104,9 @@ async function withoutProcess(
     const next = records?.items.length
       ? `why ${name} -n ${namespace}" to see its record`
       : `get gameservers -n ${namespace}" to list game servers`;
-    return new StadionError(
-      "Refused",
-      `game server ${name} not found in namespace ${namespace} (${why}): run "${session.commandPrefix} ${next}`,
-      { cause },
-    );
+    const source = { ...sourceOf(session, connection), warn: () => {} };
+    const ended = await explainServer(source, namespace, name).catch(() => undefined);
+    const problem = `game server ${name} not found in namespace ${namespace} (${why}): run "${session.commandPrefix} ${next}`;
+    return new StadionError("Refused", [problem, ...logLinkLines(ended?.logLink)].join("\n"), { cause });
   }
 }

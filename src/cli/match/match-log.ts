@@ -4,6 +4,7 @@ import { isNotFound, StatusError } from "#api/meta/status.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
 import { describeMatchName, type FoundMatch, serverOf } from "#diagnosis/ends/find-match.ts";
 import type { MatchOutput } from "#diagnosis/explain/explain-match.ts";
+import { logLinkLines, logLinkOfMatch } from "#diagnosis/explain/log-link.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES, sourceOf } from "#diagnosis/source.ts";
 import type { Connection } from "#local/connection.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -83,7 +84,8 @@ export async function printMatchLog(
   options: MatchOptions & MatchLogOptions,
 ): Promise<void> {
   const { terminal } = session;
-  const match = await findNamedMatch(sourceOf(session, connection), options);
+  const source = sourceOf(session, connection);
+  const match = await findNamedMatch(source, options);
   let hasPrinted = false;
   try {
     for await (const block of matchLog(session, connection, match, options)) {
@@ -95,9 +97,10 @@ export async function printMatchLog(
     if (!(error instanceof NoMatchLog)) throw error;
     const subject = `${hasPrinted ? "the rest of " : ""}the log of ${describeMatchName(match)}`;
     const output = !hasPrinted && match.ending?.output;
-    if (!output)
-      throw new StadionError("Refused", `cannot print ${subject}: ${describeMissingLog(session, match, error)}`);
-    terminal.err(`Cannot print ${subject}: ${error.message}. Its record has these last lines.`);
+    const link = logLinkLines(await logLinkOfMatch(source, match));
+    const problem = `cannot print ${subject}: ${describeMissingLog(session, match, error)}`;
+    if (!output) throw new StadionError("Refused", [problem, ...link].join("\n"));
+    terminal.err([`Cannot print ${subject}: ${error.message}. Its record has these last lines.`, ...link].join("\n"));
     for (const line of lastOf(output.trimEnd().split("\n"), options.tail))
       await printBlock(Buffer.from(line), terminal);
   }

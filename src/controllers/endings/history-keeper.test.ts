@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { logUrlIn } from "#api/endings/log-link.ts";
 import { HistoryRig } from "./testing/history-rig.ts";
 
 async function rigWithEnds(): Promise<HistoryRig> {
@@ -21,6 +22,15 @@ test("a new leader shows a gap, even if no match ends after it", async () => {
   rig.elect();
   await rig.end(0, 2);
   expect(rig.counts).toEqual({ ends: 100, gaps: 2 });
+});
+
+test("a new leader publishes its template for log links, or that it has none", async () => {
+  const rig = await rigWithEnds();
+  for (const logUrl of ["https://logs.example/a", "https://logs.example/b", undefined]) {
+    rig.elect(undefined, logUrl);
+    await rig.end(0, 3);
+    expect(logUrlIn([...rig.pages.values()])).toBe(logUrl);
+  }
 });
 
 test("a relist and a deleted page each show a gap", async () => {

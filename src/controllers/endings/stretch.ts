@@ -20,6 +20,8 @@ export interface PageWrite {
   /** Every end before this time has been added to the stretch. */
   readonly reportedUntil: number;
   readonly nextName: () => string;
+  /** Of a new page. */
+  readonly annotations?: Readonly<Record<string, string>> | undefined;
 }
 
 const timeText = (ms: number): string => new Date(ms).toISOString();
@@ -54,7 +56,7 @@ export class Stretch {
   }
 
   /** Stores a batch of the waiting entries with one request. After a failure, they are still waiting. */
-  async write({ client, now, reportedUntil, nextName }: PageWrite): Promise<MatchHistory> {
+  async write({ client, now, reportedUntil, nextName, annotations }: PageWrite): Promise<MatchHistory> {
     const head = this.#head;
     const [batch, rest] = [this.waiting.slice(0, MAX_BATCH), this.waiting.slice(MAX_BATCH)];
     const oldestUnwritten = Math.min(now, reportedUntil, ...rest.map(({ endedAt }) => Date.parse(endedAt)));
@@ -70,7 +72,7 @@ export class Stretch {
       : client.create(MATCHHISTORIES, {
           apiVersion: `${MATCHHISTORIES.group}/${MATCHHISTORIES.version}`,
           kind: MATCHHISTORIES.kind,
-          metadata: { namespace: this.#namespace, name: nextName() },
+          metadata: { namespace: this.#namespace, name: nextName(), ...(annotations && { annotations }) },
           spec: {
             follows: head.page?.metadata.name,
             since: head.page?.spec.until ?? timeText(this.#since),

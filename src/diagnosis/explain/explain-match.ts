@@ -14,6 +14,7 @@ import { adviceFor } from "./advice.ts";
 import { describeDrain, type Explanation } from "./explain.ts";
 import { explainHiddenEnd } from "./hidden-end.ts";
 import { keptFilesOfMatch } from "./kept-files.ts";
+import { logLinkOfMatch } from "./log-link.ts";
 import { explainedBy } from "./players.ts";
 import { serverRemedy } from "./remedy.ts";
 import { type TimelineEntry, timelineOfMatch } from "./timeline.ts";
@@ -58,6 +59,7 @@ export async function explainMatch(source: Source, match: FoundMatch, log: Match
     advice: remedy && (remedy.badNodes || ending?.reason === cause?.reason) ? remedy.advice : cause && adviceFor(cause),
     ...(await warningsOfMatch(source.client, match)),
     ...log,
+    logLink: await logLinkOfMatch(source, match),
     files: await keptFilesOfMatch(source, match),
   };
   return explainedBy(found, explainHiddenEnd(cause, match, events));

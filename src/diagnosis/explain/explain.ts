@@ -15,16 +15,18 @@ import type { AgentEndedPod } from "#local/agent.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { describeReplaced } from "../allocations/decide-replaced.ts";
 import type { MatchEnd } from "../ends/decide-match-end.ts";
 import { describeCause, knownReason } from "../ends/describe-end.ts";
 import { isLogOf } from "../ends/ended-servers.ts";
 import { endingOfEvents, failedStopIn } from "../ends/event-ending.ts";
-import { lastMatchEnd, storedMatchEnd } from "../ends/find-match.ts";
+import { lastMatchEnd, type NamedEnd, storedMatchEnd } from "../ends/find-match.ts";
 import { optional, recordedEndings, type Source } from "../source.ts";
 import { adviceFor } from "./advice.ts";
 import { type KeptFiles, keptFilesOf } from "./kept-files.ts";
 import { describeLaunch } from "./launch.ts";
+import { findLogLink } from "./log-link.ts";
 import { explainedBy, explainLimit, queryProblem } from "./players.ts";
 import { type Remedy, serverRemedy } from "./remedy.ts";
 import { matchOn, type TimelineEntry, timelineOfServer } from "./timeline.ts";
@@ -39,6 +41,8 @@ export interface Explanation extends Remedy, Warnings {
   readonly output?: string | undefined;
   /** What that server wrote in its copied build. */
   readonly files?: KeptFiles | undefined;
+  /** To the game's log in the operator's log store. */
+  readonly logLink?: string | undefined;
 }
 
 export interface ServerExplanation extends Explanation {
@@ -55,7 +59,7 @@ export interface ServerExplanation extends Explanation {
   readonly reason?: EndReason | undefined;
   readonly endedAt?: string | undefined;
   /** The end of the match in which it ended. */
-  readonly match?: MatchEnd | undefined;
+  readonly match?: NamedEnd | undefined;
   /** Whether it has ended and `stadion logs` can print its log. */
   readonly hasLog: boolean;
 }
@@ -94,13 +98,16 @@ export async function explainServer(
   const match =
     (inMatch ? await lastMatchEnd(source, { namespace, name, uid }, ending) : undefined) ??
     (ending || server ? undefined : await unloggedEnd(source, { namespace, uid }, events));
+  const timeline = timelineOfServer(server, ending, events, match);
+  const matchId = match?.matchId || (server && readMatch(server).id);
   const known = {
     kind: "GameServer",
     name,
     namespace,
     state: server?.status?.state,
     labels: server?.metadata.labels ?? log?.labels,
-    timeline: timelineOfServer(server, ending, events, match),
+    timeline,
+    logLink: await findLogLink(source, { namespace, server: name, matchId, timeline, hasEnded: !server }),
     traceId: (match?.times ?? matchOn(server)?.times)?.traceId,
     output: ending?.output ?? (tail || undefined),
     files: await keptFilesOf(source, uid),
@@ -138,7 +145,7 @@ const unloggedEnd = async (
   source: Source,
   server: Parameters<typeof storedMatchEnd>[1],
   events: readonly Event[],
-): Promise<MatchEnd | undefined> =>
+): Promise<NamedEnd | undefined> =>
   wasInMatch(events) ? storedMatchEnd(source, server, lastTimeOf(events, "Allocated")) : undefined;
 
 /** Events expire long before a kept log does, and some are dropped under load. */

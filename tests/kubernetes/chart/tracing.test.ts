@@ -29,3 +29,13 @@ test.for(["stadion.tracing.endpoint=", "stadion.tracing=null"])("with %s, nothin
 test.for(["collector:4318", "http://user:password@collector"])("the endpoint %s is refused", async (endpoint) => {
   await expect(template([`stadion.tracing.endpoint=${endpoint}`])).rejects.toThrow("endpoint");
 });
+
+test("the controller gets the template for log links, unless it is invalid or the history is off", async () => {
+  const withUrl = (url: string, ...settings: string[]) =>
+    template(settings, "helm", [`--set-literal=stadion.logUrl=${url}`]);
+  const url = 'https://logs.example/?q={"pod":"{server}"}&{namespace}{matchId}{from}{to}{fromMs}{toMs}';
+  expect(await withUrl(url)).toContain(`value: ${JSON.stringify(url)}`);
+  await expect(withUrl(url, "stadion.matchHistoryLimit=0")).rejects.toThrow("matchHistoryLimit");
+  for (const invalid of ["https://{namespace}.example/", "https://a:b@logs.example/", "https://logs.example/{pod}"])
+    await expect(withUrl(invalid)).rejects.toThrow("logUrl");
+});

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import { MATCHHISTORIES, type StoredEnd } from "#api/endings/history.ts";
+import { LOG_URL_ANNOTATION } from "#api/endings/log-link.ts";
 import { statusError } from "#api/meta/status.ts";
 import { HOUR_MS, type MatchesView } from "#dashboard/match-protocol.ts";
 import { reportOf } from "#diagnosis/ends/match-history.ts";
@@ -149,4 +150,13 @@ test("sorts matches by their wait and load, and its search finds refused request
     refused: { refusals: { items: [{ ...refusal, time: Date.parse(ago(1)) }] } },
   });
   await shows("q=refused&fleet=duel", { refused: { refusals: { items: [] } } });
+});
+
+test("a match's page links to the log store", async () => {
+  const { client, expectFrame } = await setUp();
+  const page = await addPage(client, "1", 5, 1, [end("a&b", 2, { server: "a", matchUid: "uid/1" })]);
+  const annotations = { [LOG_URL_ANNOTATION]: "https://logs.example/{server}?id={matchId}&to={toMs}" };
+  await client.update(MATCHHISTORIES, { ...page, metadata: { ...page.metadata, annotations } });
+  const logLink = `https://logs.example/a?id=a%26b&to=${Date.parse(ago(2)) + 60_000}`;
+  await expectFrame("view=match&namespace=default&name=a&uid=uid/1", { view: { logLink } });
 });

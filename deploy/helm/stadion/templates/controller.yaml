@@ -40,6 +40,16 @@ env:
   {{- if not (kindIs "invalid" .Values.stadion.matchHistoryLimit) }}
   MATCH_HISTORY_LIMIT: {{ int .Values.stadion.matchHistoryLimit }}
   {{- end }}
+  {{- with .Values.stadion.logUrl }}
+  {{- if eq (toString $.Values.stadion.matchHistoryLimit) "0" }}
+    {{- fail "stadion.logUrl: needs the match history, so stadion.matchHistoryLimit must be above 0" }}
+  {{- end }}
+  {{- range regexFindAll "\\{[A-Za-z]+\\}" . -1 }}
+    {{- $known := list "{namespace}" "{server}" "{matchId}" "{from}" "{to}" "{fromMs}" "{toMs}" }}
+    {{- if not (has . $known) }}{{ fail (printf "stadion.logUrl: has the unknown placeholder %s: use %s" . (join ", " $known)) }}{{ end }}
+  {{- end }}
+  LOG_URL: {{ quote . }}
+  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_CREATION_PARALLELISM: {{ $values.maxCreationParallelism }}
   MAX_DELETION_PARALLELISM: {{ $values.maxDeletionParallelism }}

@@ -18,7 +18,7 @@ export class HistoryRig {
   #handlers: InformerHandler<never>[] = [];
 
   /** The previous leader's writes stop at once. */
-  elect(limit = DEFAULT_HISTORY_LIMIT): void {
+  elect(limit = DEFAULT_HISTORY_LIMIT, logUrl?: string): void {
     const write = async (_: unknown, page: MatchHistory): Promise<MatchHistory> => {
       if (keeper !== this.keeper || this.fails === "before") throw new Error("refused");
       this.pages.set(page.metadata.name ?? "", page);
@@ -38,6 +38,7 @@ export class HistoryRig {
       informers: { gameServers: informer, pods: informer },
       clock: this.clock,
       limit,
+      logUrl,
       log: silentLogger,
     };
     const keeper = new HistoryKeeper(options as unknown as HistoryKeeperOptions);
