@@ -3,15 +3,23 @@ import { join } from "node:path";
 import { Child, programFile, waitFor } from "#tests/kubernetes/rig/child.ts";
 import { processorMs, until } from "../cluster.ts";
 
+interface ReplicaOptions {
+  /** Another built checkout, whose allocator runs. */
+  readonly checkout?: string | undefined;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
 /** An allocator process on a local cluster's API server. It keeps its port through a restart. */
 export class Replica implements AsyncDisposable {
   readonly #name: string;
   readonly #dataDir: string;
   readonly #folder: string;
+  readonly #options: ReplicaOptions;
   #child: Child | undefined;
   #port = "0";
 
-  constructor(name: string, dataDir: string, folder: string) {
+  constructor(name: string, dataDir: string, folder: string, options: ReplicaOptions = {}) {
+    this.#options = options;
     this.#name = `allocator-${name}`;
     this.#dataDir = dataDir;
     this.#folder = folder;
@@ -31,8 +39,10 @@ export class Replica implements AsyncDisposable {
       ...["--disable-tls", "--listen-address=127.0.0.1", "--health-http-port=0"],
       ...[`--http-port=${this.#port}`, `--grpc-port=${this.#port}`],
     ];
-    const command = ["--inspect=127.0.0.1:0", programFile("allocator"), ...flags];
-    this.#child = new Child(this.#name, process.execPath, command, this.#folder);
+    const { checkout, env } = this.#options;
+    const program = checkout ? join(checkout, "dist/allocator.mjs") : programFile("allocator");
+    const command = ["--inspect=127.0.0.1:0", program, ...flags];
+    this.#child = new Child(this.#name, process.execPath, command, this.#folder, { ...process.env, ...env });
     this.#port = await this.#logged(/"httpPort":(\d+)/);
     await until(async () => (await this.#health("/ready")).ok, 120_000);
   }
