@@ -51,7 +51,7 @@ export async function findRefusal(source: Source, { namespace, matchId, fleet }:
   const found = refusals.find((each) => each.matchId === id && (!fleet || (each.fleet ?? fleet) === fleet));
   const partial = isPartial ? ", except those of allocators that are not upgraded yet" : "";
   const reach = isReadable
-    ? `Refused requests are known since ${timeText(since)}${partial}.`
+    ? `Refused requests were searched back to ${timeText(since)}${partial}.`
     : "Refused requests were not searched.";
   return { refusal: found && { ...found, matchId }, reach };
 }
