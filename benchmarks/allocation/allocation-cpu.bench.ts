@@ -21,8 +21,8 @@ import { benchmarkServer, LoadClient, msPerOperation, scaled, TAKE_READY } from 
 import { Replica } from "./allocator-replica.ts";
 
 const CALLERS = 32;
-/** One full batch of spans. */
-const ALLOCATIONS = scaled(512);
+/** In each turn. Their spans are one batch. */
+const ALLOCATIONS = scaled(256);
 /** For the caches before a round, and for Events and spans after it. */
 const SETTLE_MS = 500;
 
@@ -72,8 +72,9 @@ export const benchmark: Benchmark = (report, { baseline, runs = 0 }) =>
     for (const { name, costs } of ways) report(`${name}: ${costs.map((ms) => ms.toFixed(2)).join(", ")} ms`);
     const [base = [], off = [], on = []] = [ways[0], ways.at(-2), ways.at(-1)].map((way) => way?.costs);
     const against = median(base);
+    const spread = Number((Math.max(...base) / against).toPrecision(3));
     return [
-      { name: "allocation-cpu", value: median(off), unit: "ms", against, target: Math.max(...base) / against },
+      { name: "allocation-cpu", value: median(off), unit: "ms", against, target: spread },
       { name: "allocation-cpu-traced", value: median(on), unit: "ms", against, target: 1.15 },
     ];
   });

@@ -337,6 +337,8 @@ export interface ServersView {
   readonly hasResources?: boolean;
   /** How many matches the search finds. */
   readonly matchCount: number;
+  /** How many refused requests it finds. */
+  readonly refusalCount: number;
   /** The fleets that match the search. */
   readonly fleets: readonly Ref[];
   /** Why earlier failures are missing from the ended servers. */

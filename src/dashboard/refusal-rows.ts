@@ -8,6 +8,8 @@ import { paginate, shorten } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 const MAX_REFUSALS = 20;
+/** A time that changed with every frame would have to be sent again. */
+const MINUTE_MS = 60_000;
 
 export function findRefusals({ cache, query, now }: ViewContext): RefusalsFound | undefined {
   if (query.search.isEmpty || !cache.demands.informer.synced) return undefined;
@@ -28,5 +30,5 @@ export function findRefusals({ cache, query, now }: ViewContext): RefusalsFound 
     matchId: shorten(each.matchId),
     time: Date.parse(each.time),
   }));
-  return { refusals: paginate(rows, 1, MAX_REFUSALS), since };
+  return { refusals: paginate(rows, 1, MAX_REFUSALS), since: Math.ceil(since / MINUTE_MS) * MINUTE_MS };
 }

@@ -22,6 +22,7 @@ import {
   type Ref,
   type View,
 } from "./protocol.ts";
+import { findRefusals } from "./refusal-rows.ts";
 import { indexOf, type SearchIndex } from "./search.ts";
 import { drainOf } from "./server-drain.ts";
 import { groupRow, serverRows } from "./server-rows.ts";
@@ -59,6 +60,7 @@ export function serversView(context: ViewContext): View {
     serverCount: servers.total,
     hasResources: usageOf !== undefined,
     matchCount: countMatches(context),
+    refusalCount: findRefusals(context)?.refusals.total ?? 0,
   };
 }
 
@@ -99,6 +101,7 @@ export function endedView(context: ViewContext): View {
     servers: { ...groups, items: groups.items.map(groupRow) },
     serverCount: alike.length,
     matchCount: countMatches(context),
+    refusalCount: findRefusals(context)?.refusals.total ?? 0,
     recordsUnavailable: whyNoRecords(cache),
     fallbacks: fallbacksOf(context),
   };

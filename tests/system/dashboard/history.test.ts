@@ -149,6 +149,7 @@ test("sorts matches by their wait and load, and its search finds refused request
     ...listing(),
     refused: { refusals: { items: [{ ...refusal, time: Date.parse(ago(1)) }] } },
   });
+  await expectFrame("view=servers&q=refused", { view: { matchCount: 0, refusalCount: 1 } });
   await shows("q=refused&fleet=duel", { refused: { refusals: { items: [] } } });
 });
 

@@ -44,7 +44,7 @@ export function durationOf({ startedAt, endedAt, endedAtExact }: MatchRow): VNod
 
 /** The times of a match's start, by the value of the `sort` parameter. */
 const START_TIMES = [
-  { sort: "wait", title: "Wait", text: ({ times }: MatchRow) => waitText(times) },
+  { sort: "wait", title: "Wait", text: ({ times }: MatchRow) => waitText(times, "≥ ") },
   {
     sort: "load",
     title: "Load",

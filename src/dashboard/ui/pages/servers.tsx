@@ -110,6 +110,15 @@ function Names({ server: { world, matchId, similar } }: { server: ServerRow }): 
 }
 
 /** The list of running servers, or of ended ones. */
+/** What else the search finds. Empty if nothing. */
+const alsoFound = ({ matchCount, refusalCount }: ServersView): string =>
+  [
+    matchCount > 0 && plural(matchCount, "match", "matches"),
+    refusalCount > 0 && plural(refusalCount, "refused request"),
+  ]
+    .filter(Boolean)
+    .join(" and ");
+
 export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNode {
   const { type, servers, fleets, recordsUnavailable } = view;
   const ended = type === "ended";
@@ -153,10 +162,10 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
           ))}
         </div>
       )}
-      {view.matchCount > 0 && (
+      {alsoFound(view) && (
         <p>
           <a href={hrefWith({ view: "matches", state: undefined, node: undefined, uid: undefined, sort: undefined })}>
-            The search also finds {plural(view.matchCount, "match", "matches")}
+            The search also finds {alsoFound(view)}
           </a>
         </p>
       )}
