@@ -1,4 +1,4 @@
-/** The proxy through which commands reach a Kubernetes API server. It follows kubectl's rules for `HTTPS_PROXY` and `NO_PROXY`. */
+/** The proxy through which commands reach a Kubernetes API server or a webhook. It follows kubectl's rules for `HTTPS_PROXY` and `NO_PROXY`. */
 import type { ClientRequest } from "node:http";
 import { BlockList, isIP, type Socket } from "node:net";
 import type { HttpsProxyAgent } from "https-proxy-agent";

@@ -2,10 +2,12 @@
  * What someone who is not watching should be told. A notice leaves the cluster, so it is made only of Stadion's own words, names
  * and numbers. It copies no message of a problem, a cause or a condition that can quote the games' output.
  */
+import type { Ending } from "#api/endings/record.ts";
 import { counted, listed, namespaceFlag } from "#api/meta/wording.ts";
 import { isCheckName } from "#api/stadion/check.ts";
 import { titleOf } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
+import { outcomeOf } from "#rules/endings/match-outcome.ts";
 import { serverUidOf } from "#rules/match/describe.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import { describeCause } from "./ends/describe-end.ts";
@@ -16,6 +18,7 @@ import { fleetKeyOf, type Problem } from "./problems/problem.ts";
 
 export type NoticeKind =
   | "MatchesFailed"
+  | "ServersFailed"
   | "StopsFailed"
   | "PlayersRefused"
   | "RolloutBlocked"
@@ -44,9 +47,9 @@ export interface Condition extends Omit<Notice, "state"> {
   readonly resolvedText: string;
 }
 
-/** One failed match or stop. */
+/** One failed match or stop, or one game that failed while it was Ready or Reserved. */
 export interface Failure {
-  readonly kind: "MatchesFailed" | "StopsFailed";
+  readonly kind: keyof typeof FAILURE_WORDS;
   /** The same at each look. */
   readonly id: string;
   readonly namespace: string;
@@ -61,7 +64,14 @@ export interface Failure {
   readonly time: number;
 }
 
-const fleetName = ({ namespace = "default", fleet }: Pick<Notice, "namespace" | "fleet">): string =>
+/** For one failure, for several, and what they did. */
+const FAILURE_WORDS = {
+  MatchesFailed: ["A match", "matches", "failed"],
+  ServersFailed: ["A game", "games", "failed outside a match"],
+  StopsFailed: ["A game", "games", "failed to stop"],
+} as const;
+
+export const fleetName = ({ namespace = "default", fleet }: Pick<Notice, "namespace" | "fleet">): string =>
   `${fleet ? `fleet ${fleet}` : "no fleet"}${namespace === "default" ? "" : ` in namespace ${namespace}`}`;
 
 const why = (name: string | undefined, namespace: string | undefined): string =>
@@ -75,22 +85,26 @@ export function failuresIn(matches: readonly EndedMatch[], servers: readonly Ser
     const cause = end.endCause ?? "";
     return { kind: "MatchesFailed", id, namespace, fleet, name: matchId || server, server, cause, summary, time };
   });
-  const failedStops = servers.flatMap(({ namespace, ending }): Failure | [] => {
-    const { gameServerUID: id, gameServerName: server, fleetName: fleet = "", stopFailure: cause, endedAt } = ending;
-    if (!cause) return [];
+  const failedServers = servers.flatMap(({ namespace, ending }): Failure | [] => {
+    const { gameServerUID: id, gameServerName: server, fleetName: fleet = "", stopFailure, endedAt } = ending;
+    const kind = stopFailure ? "StopsFailed" : hasFailedWhileIdle(ending) && "ServersFailed";
+    if (!kind) return [];
     const [summary, time] = [describeCause(ending), Date.parse(ending.noticedAt ?? endedAt)];
-    return { kind: "StopsFailed", id, namespace, fleet, name: server, server, cause, summary, time };
+    return { kind, id, namespace, fleet, name: server, server, cause: stopFailure ?? ending.reason, summary, time };
   });
-  return [...failedMatches, ...failedStops].filter(({ server }) => !isCheckName(server));
+  return [...failedMatches, ...failedServers].filter(({ server }) => !isCheckName(server));
 }
+
+/** Players may have connected to a Ready server without an allocation. One that was lost with its node is not the game's failure. */
+const hasFailedWhileIdle = ({ reason, inMatch, lastState }: Ending): boolean =>
+  !inMatch && (lastState === "Ready" || lastState === "Reserved") && outcomeOf(reason) === "Failed";
 
 /** For failures with one kind, fleet and cause. A watch keeps only so many, so a count is a lower bound. */
 export function noticeOf(failures: readonly [Failure, ...Failure[]]): Notice {
   const [latest, ...others] = failures.toSorted((a, b) => b.time - a.time) as [Failure, ...Failure[]];
   const { kind, namespace, fleet, summary, server } = latest;
   const count = failures.length;
-  const [one, many, verb] =
-    kind === "MatchesFailed" ? ["A match", "matches", "failed"] : ["A game", "games", "failed to stop"];
+  const [one, many, verb] = FAILURE_WORDS[kind];
   const names = listed([latest, ...others].map(({ name }) => name));
   const text = `${count === 1 ? one : `At least ${count} ${many}`} of ${fleetName(latest)} ${verb}: ${names}. ${summary}.`;
   return {
@@ -124,7 +138,7 @@ export function conditionsIn(diagnosis: Diagnosis, servers: readonly ServerEnd[]
     const cause = causes.find(
       (each) => each.ongoing && each.requests > 0 && each.fleets.includes(`${namespace}/${name}`),
     );
-    // A cause also lasts while calls only wait.
+    // Calls that only wait have an ongoing cause too, but nobody is refused.
     if (!cause || refused === 0 || (state !== "Refusing" && state !== "Failing")) return [];
     // Callers choose the names of fleets that do not exist.
     const subject = { namespace, fleet: exists ? name : undefined };
@@ -159,7 +173,7 @@ function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly S
       kind,
       ...subject,
       text: `The release of ${name} hangs. ${problem.message}`,
-      resolvedText: `The release of ${name} no longer waits for that server.`,
+      resolvedText: `The release of ${name} no longer hangs, and the fleet has a server.`,
     };
   if (kind === "LowMemory")
     return {
@@ -179,14 +193,14 @@ function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly S
     problems.some((each) => isOwn(each) && /^(Rollout|FleetEmpty)/.test(each.reason))
   )
     return undefined;
-  const { length: count } = servers.filter(
-    (each) =>
-      each.namespace === namespace &&
-      each.ending.fleetName === fleet &&
-      !each.ending.inMatch &&
-      snapshot.now - Date.parse(each.ending.endedAt) < RECENT_MS &&
-      hasServerFailed(each.ending),
-  );
-  const text = `The servers of ${name} do not start.${count > 0 ? ` At least ${count} of them failed.` : ""}`;
+  const idleEnds = servers
+    .filter((each) => each.namespace === namespace && each.ending.fleetName === fleet)
+    .map(({ ending }) => ending)
+    .filter(({ inMatch, endedAt }) => !inMatch && snapshot.now - Date.parse(endedAt) < RECENT_MS);
+  const { length: count } = idleEnds.filter(hasServerFailed);
+  // A set also backs off if its games crash early in their matches. The failed matches have their own notice.
+  if (problem.isAfterReady && count === 0 && !idleEnds.some(({ reason }) => reason === "Completed")) return undefined;
+  const fail = problem.isAfterReady ? "end soon after their start" : "do not start";
+  const text = `The servers of ${name} ${fail}.${count > 0 ? ` At least ${count} of them failed.` : ""}`;
   return { kind, ...subject, count, text, resolvedText: `The servers of ${name} start again.` };
 }

@@ -20,6 +20,8 @@ export const EXIT_CODES = {
   CheckIncomplete: 9,
   /** `match wait`: the match has completed, but its game then crashed or was killed. */
   StopFailed: 10,
+  /** `notify`: Slack or Discord says that the webhook is deleted. */
+  WebhookDeleted: 11,
 } as const;
 
 export type StadionErrorCode = keyof typeof EXIT_CODES;

@@ -3,9 +3,11 @@ import { type Command, Option } from "commander";
 import { StadionError } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { labelName, readableBy } from "../arguments.ts";
+import { proxyFor } from "../kubernetes-proxy.ts";
 import { Announcer } from "../notify/announcer.ts";
 import { FollowedCluster } from "../notify/follow-cluster.ts";
 import { FORMATS, type FormatName } from "../notify/formats.ts";
+import { formatFor } from "../notify/services.ts";
 import { Webhook } from "../notify/webhook.ts";
 import { readWebhookUrl } from "../notify/webhook-url.ts";
 import { oneLine } from "../output.ts";
@@ -15,7 +17,7 @@ const LOOK_MS = 2000;
 
 interface NotifyFlags {
   readonly urlFile: string;
-  readonly format: FormatName;
+  readonly format?: FormatName;
   readonly namespace?: string;
   readonly test?: boolean;
 }
@@ -26,12 +28,16 @@ export function addNotify(program: Command, session: Session): void {
     .command("notify")
     .description("watch the cluster, and post failures and problems to a webhook")
     .requiredOption("--url-file <file>", "a file that holds the webhook's URL")
-    .addOption(new Option("--format <format>", "the kind of webhook").choices(Object.keys(FORMATS)).default("json"))
+    .addOption(
+      new Option("--format <format>", "the kind of webhook; by default that of the URL's host, or else json").choices(
+        Object.keys(FORMATS),
+      ),
+    )
     .option("-n, --namespace <name>", "watch only this namespace; all by default", readableBy(labelName))
     .option("--test", "send one message, and exit")
     .addHelpText(
       "after",
-      "\nExamples:\n  npx stadion notify --url-file webhook.txt --format slack --test\n  npx stadion notify --url-file webhook.txt --format discord --context production",
+      "\nExamples:\n  npx stadion notify --url-file webhook.txt --test\n  npx stadion notify --url-file webhook.txt --context production",
     )
     .action((flags: NotifyFlags) => notify(session, flags));
 }
@@ -39,7 +45,9 @@ export function addNotify(program: Command, session: Session): void {
 async function notify(session: Session, { urlFile, format, namespace, test }: NotifyFlags): Promise<void> {
   const { kubernetes, terminal, interrupted } = session;
   const [url, cluster] = [await readWebhookUrl(urlFile), kubernetes?.name ?? hostname()];
-  const webhook = new Webhook({ url, format, cluster, clock, warn: (message) => test || session.warn(message) });
+  const warn = (message: string): unknown => test || session.warn(message);
+  const proxy = proxyFor(url.href, process.env);
+  const webhook = new Webhook({ url, format: format ?? formatFor(url), proxy, cluster, clock, warn });
   if (test) {
     webhook.add([{ kind: "Test", state: "Happened", text: "This is a test. Failures and problems will appear here." }]);
     const failure = await webhook.flush(interrupted);

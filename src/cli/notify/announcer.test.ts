@@ -11,11 +11,13 @@ const failure = (second: number, more: Partial<Failure> = {}): Failure => ({
 });
 
 /** The notices of so many seconds, each with its second. */
-function play(seconds: number, findingsAt: (second: number) => Findings): (Notice & { second: number })[] {
+function play(seconds: number, findingsAt: (second: number) => Partial<Findings>): (Notice & { second: number })[] {
   const announcer = new Announcer(START);
-  return Array.from({ length: seconds }, (_, second) =>
-    announcer.observe(findingsAt(second), second * 1000).map((notice) => ({ ...notice, second })),
-  ).flat();
+  return Array.from({ length: seconds }, (_, second) => {
+    const found = findingsAt(second);
+    const findings = found && { conditions: [], failures: [], resolutionOf: () => "over", ...found };
+    return announcer.observe(findings, second * 1000).map((notice) => ({ ...notice, second }));
+  }).flat();
 }
 
 const failing = (all: readonly Failure[]) => (second: number) => ({
@@ -48,6 +50,14 @@ test("a problem that flaps is announced once, and once more when it is over", ()
     { state: "Ongoing", second: 0 },
     { state: "Resolved", second: 344 },
   ]);
+});
+
+test("a problem that is no longer reported is over only a minute after that is known", () => {
+  const notices = play(600, (second) => ({
+    conditions: second < 10 ? [BLOCKED] : [],
+    resolutionOf: () => (second > 300 ? "over" : undefined),
+  }));
+  expect(notices).toMatchObject([{ state: "Ongoing" }, { state: "Resolved", second: 360, text: "over" }]);
 });
 
 test("a restart is silent, and an outage neither resolves nor repeats other notices", () => {

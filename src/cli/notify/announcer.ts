@@ -15,7 +15,16 @@ export const TIMES = {
 } as const;
 
 /** Undefined while the cluster cannot be reached. */
-export type Findings = { readonly conditions: readonly Condition[]; readonly failures: readonly Failure[] } | undefined;
+export type Findings =
+  | {
+      readonly conditions: readonly Condition[];
+      readonly failures: readonly Failure[];
+      /** For a condition that is not among them: the text that says that it is over, or undefined if it may last. */
+      readonly resolutionOf: Resolve;
+    }
+  | undefined;
+
+type Resolve = (condition: Condition) => string | undefined;
 
 interface Burst {
   readonly firstAt: number;
@@ -28,7 +37,7 @@ const idOf = ({ kind, id }: Failure): string => `${kind} ${id}`;
 
 export class Announcer {
   readonly #since: number;
-  /** The conditions that were announced, with when each was last seen. */
+  /** The conditions that were announced, with the last time at which each was not known to be over. */
   readonly #ongoing = new Map<string, { readonly condition: Condition; seenAt: number }>();
   /** Failures that were announced, and are still known. */
   #told = new Set<string>();
@@ -45,22 +54,26 @@ export class Announcer {
   /** `now` is a monotonic time. */
   observe(findings: Findings, now: number): Notice[] {
     this.#reachedAt = findings ? now : (this.#reachedAt ?? now);
-    if (findings) return [...this.#changes(findings.conditions, now), ...this.#failures(findings.failures, now)];
-    // Nothing is known of the other problems, so they go on.
-    const known = [...this.#ongoing.values().map(({ condition }) => condition)];
-    return this.#changes(now - this.#reachedAt >= TIMES.unreachableMs ? [...known, UNREACHABLE] : known, now);
+    if (!findings) {
+      const isUnreachable = now - this.#reachedAt >= TIMES.unreachableMs;
+      return this.#changes(isUnreachable ? [UNREACHABLE] : [], () => undefined, now);
+    }
+    const { conditions, failures, resolutionOf } = findings;
+    return [...this.#changes(conditions, resolutionOf, now), ...this.#failures(failures, now)];
   }
 
-  #changes(conditions: readonly Condition[], now: number): Notice[] {
+  #changes(conditions: readonly Condition[], resolutionOf: Resolve, now: number): Notice[] {
     const notices: Notice[] = [];
     for (const condition of conditions) {
       const { resolvedText: _, ...notice } = condition;
       if (!this.#ongoing.has(keyOf(condition))) notices.push({ ...notice, state: "Ongoing" });
       this.#ongoing.set(keyOf(condition), { condition, seenAt: now });
     }
-    for (const [key, { condition, seenAt }] of this.#ongoing) {
-      if (now - seenAt < TIMES.resolvedMs) continue;
-      const { kind, namespace, fleet, resolvedText: text } = condition;
+    for (const [key, ongoing] of this.#ongoing) {
+      const text = ongoing.seenAt === now ? undefined : resolutionOf(ongoing.condition);
+      if (text === undefined) ongoing.seenAt = now;
+      if (text === undefined || now - ongoing.seenAt < TIMES.resolvedMs) continue;
+      const { kind, namespace, fleet } = ongoing.condition;
       notices.push({ kind, state: "Resolved", namespace, fleet, text });
       this.#ongoing.delete(key);
     }

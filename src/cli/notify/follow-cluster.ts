@@ -2,6 +2,7 @@
 import { isForbidden } from "#api/meta/status.ts";
 import { conditionsIn, failuresIn } from "#diagnosis/notices.ts";
 import { describeUnchecked } from "#diagnosis/problems/problem.ts";
+import { resolutionOf } from "#diagnosis/resolutions.ts";
 import { ClusterWatch } from "#diagnosis/watch/cluster-watch.ts";
 import { diagnosisOf } from "#diagnosis/watch/diagnose-watch.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -39,8 +40,10 @@ export class FollowedCluster implements AsyncDisposable {
     const unchecked = describeUnchecked(cache.forbidden.map((what) => ({ what, why: "permission denied" })));
     if (unchecked && unchecked !== this.#unchecked) this.#session.warn(unchecked);
     this.#unchecked = unchecked;
+    const conditions = conditionsIn(diagnosis, ends);
     return {
-      conditions: conditionsIn(diagnosis, ends),
+      conditions,
+      resolutionOf: (condition) => resolutionOf(condition, conditions, diagnosis),
       failures: failuresIn(cache.ends.endedMatches(namespace), ends),
     };
   }

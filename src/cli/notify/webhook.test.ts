@@ -76,7 +76,8 @@ test("a refused message does not block the next, and a deleted webhook is an err
   expect(mock.shown).toEqual([expect.stringMatching(/: 1\)\ngood$/)]);
   webhook.add([notice("gone")]);
   const error = await run(1).catch((thrown) => thrown);
-  expect(error.message).toContain("404");
+  expect(error).toMatchObject({ code: "Refused", message: expect.stringContaining("404") });
+  expect(warnings).toEqual([expect.stringContaining("--format")]);
   expect(`${error.stack} ${warnings}`).not.toContain(WEBHOOK_SECRET);
 });
 

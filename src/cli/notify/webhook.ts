@@ -1,10 +1,11 @@
 /** Posts notices to a webhook, in order and within its limits. A response or an error can quote the URL, so only codes are reported. */
-import { unescape as decode } from "node:querystring";
 import type { Notice } from "#diagnosis/notices.ts";
 import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { FORMATS, type FormatName, type Message, render } from "./formats.ts";
+import { post, type Reply } from "./post.ts";
+import { pauseMsOf, saysDeleted } from "./services.ts";
 
 export const MAX_QUEUED = 200;
 /** Slack allows a message a second, and Discord 30 a minute. */
@@ -18,6 +19,7 @@ const isGone = (status: number): boolean => [401, 403, 404, 410].includes(status
 export interface WebhookOptions {
   readonly url: URL;
   readonly format: FormatName;
+  readonly proxy?: URL | undefined;
   readonly cluster: string;
   readonly clock: Clock;
   readonly warn: (message: string) => void;
@@ -67,33 +69,26 @@ export class Webhook {
   }
 
   async #post(body: object, stop: AbortSignal): Promise<Attempt> {
-    const { format, clock } = this.#options;
+    const { format, proxy, clock } = this.#options;
     const url = new URL(this.#options.url);
-    const headers = new Headers({ "content-type": "application/json", "user-agent": "stadion" });
-    // `fetch` refuses a URL with credentials.
-    if (url.username || url.password) headers.set("authorization", `Basic ${basicCredentials(url)}`);
-    Object.assign(url, { username: "", password: "" });
     for (const [key, value] of Object.entries(FORMATS[format].query ?? {})) url.searchParams.set(key, value);
-    let response: Response;
+    let reply: Reply;
     try {
-      response = await Deadline.after(clock, TIMEOUT_MS).run(stop, (signal) =>
-        fetch(url, { method: "POST", headers, body: JSON.stringify(body), redirect: "manual", signal }),
-      );
-      await response.body?.cancel();
+      reply = await Deadline.after(clock, TIMEOUT_MS).run(stop, (signal) => post(url, body, proxy, signal));
     } catch (error) {
-      const { code = "no response" } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-      return { failure: `cannot reach the webhook (${code})`, mayRetry: true, pauseMs: 0 };
+      const { code } = error as NodeJS.ErrnoException;
+      const cause = typeof code === "string" && code !== "ABORT_ERR" ? code : "no response";
+      const route = proxy ? " through HTTPS_PROXY; for an internal one, add its host to NO_PROXY" : "";
+      return { failure: `cannot reach the webhook (${cause})${route}`, mayRetry: true, pauseMs: 0 };
     }
-    const { ok, status } = response;
+    const { status } = reply;
     const failure = `the webhook responded with ${status}`;
+    if (saysDeleted(reply))
+      throw new StadionError("WebhookDeleted", `${failure}, because it is deleted: put a new URL in --url-file`);
     if (isGone(status)) throw new StadionError("Refused", `${failure}: check the URL in --url-file`);
-    const isUsedUp = response.headers.get("x-ratelimit-remaining") === "0";
-    const seconds =
-      response.headers.get("retry-after") ?? (isUsedUp && response.headers.get("x-ratelimit-reset-after"));
-    const pauseMs = Number(seconds) * 1000 || 0;
-    return ok ? { pauseMs } : { failure, mayRetry: status === 408 || status === 429 || status >= 500, pauseMs };
+    const pauseMs = pauseMsOf(reply, url, format);
+    if (status < 300) return { pauseMs };
+    if (status === 400) return { failure: `${failure}, which suggests another --format than ${format}`, pauseMs };
+    return { failure, mayRetry: status === 408 || status === 429 || status >= 500, pauseMs };
   }
 }
-
-const basicCredentials = ({ username, password }: URL): string =>
-  Buffer.from(`${decode(username)}:${decode(password)}`).toString("base64");

@@ -44,7 +44,7 @@ export interface Evidence {
   readonly now: number;
 }
 
-type Found = Pick<Problem, "reason" | "severity" | "message" | "isOwnText">;
+type Found = Pick<Problem, "reason" | "severity" | "message" | "isOwnText" | "isAfterReady">;
 
 const error = (reason: ProblemReason, message: string): Found => ({ reason, severity: "error", message });
 const warning = (reason: ProblemReason, message: string): Found => ({ reason, severity: "warning", message });
@@ -136,7 +136,8 @@ function fleetProblems(fleet: Fleet, evidence: Evidence): Found[] {
       ...(problem && !message.includes(problem.detail) ? [found("ServersDoNotStart", describeRetry(problem))] : []),
     ];
   }
-  if (problem) return [error("ServersDoNotStart", describeRetry(problem))];
+  const afterReady = problem?.reason === "FailsAfterReady" && { isAfterReady: true };
+  if (problem) return [{ ...error("ServersDoNotStart", describeRetry(problem)), ...afterReady }];
   const blocked = conditionWith(fleet, "NewServersNotReady");
   if (blocked) return [warning("RolloutBlocked", blocked.message)];
   const kept = conditionWith(fleet, "ReplacementNotReady");

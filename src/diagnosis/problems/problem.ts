@@ -35,6 +35,8 @@ export interface Problem extends Subject {
   readonly severity: "error" | "warning";
   /** It is complete without its title. It may quote a game's output, so treat it as untrusted text. */
   readonly message: string;
+  /** For `ServersDoNotStart`: the servers do become Ready, and end soon afterwards. */
+  readonly isAfterReady?: boolean;
   /** True if the message quotes no game, so that a notice may copy it. */
   readonly isOwnText?: boolean;
   /** How many other servers of the fleet have the same problem. */
