@@ -32,6 +32,7 @@ import { runnerErrors, runnerWarnings } from "#rules/pod/validate-runner.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
 import { gameServerWarnings } from "./gameserver-warnings.ts";
+import { misplacedKeyWarnings } from "./misplaced-keys.ts";
 import { fillPassthroughPorts } from "./passthrough-ports.ts";
 
 export interface AgonesAdmissionOptions {
@@ -204,6 +205,10 @@ function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
       warnings: (object) => [
         ...(kind.warnings?.(object) ?? []),
         ...nodeSdkWarnings(templateOf(object), path),
+        // An owner copies its template's metadata, and has had these warnings itself.
+        ...((object as Partial<Fleet>).metadata?.ownerReferences?.length && name !== "Fleet"
+          ? []
+          : misplacedKeyWarnings(name, object)),
         // A set would log the warning again for each server.
         ...(name === "GameServer" && inSet(object)
           ? []

@@ -8,7 +8,7 @@ test.each([
   [annotated("false"), {}, false, []],
   [annotated("true"), {}, true, []],
   [annotated("off"), {}, true, ['safeguards]: must be "true" or "false", but is "off"']],
-  [{}, annotated("false"), true, ["spec.template.metadata.annotations[stadion.dev/safeguards]: has no effect"]],
+  [{}, annotated("false"), true, []],
 ])("with %j, and %j in the template, a fleet has safeguards: %s", (metadata, inTemplate, isOn, warnings) => {
   const fleet = { metadata, spec: { template: { metadata: inTemplate } } } as Fleet;
   expect(new Set(Object.values(safeguardsOf(fleet)))).toEqual(new Set([isOn]));

@@ -51,18 +51,9 @@ export function safeguardsOf(owner: KubeObject | undefined): Safeguards {
 }
 
 /** Admission warnings for a Fleet. */
-export function safeguardWarnings({ metadata, spec: { template } }: Fleet): string[] {
-  const misplaced = Object.entries({
-    "metadata.labels": metadata.labels,
-    "spec.template.metadata.annotations": template.metadata?.annotations,
-    "spec.template.spec.template.metadata.annotations": template.spec?.template?.metadata?.annotations,
-  })
-    .filter(([, values]) => values?.[SAFEGUARDS_ANNOTATION] !== undefined)
-    .map(
-      ([path]) => `${key(path, SAFEGUARDS_ANNOTATION)}: has no effect here; put it in the Fleet's metadata.annotations`,
-    );
+export function safeguardWarnings({ metadata }: Fleet): string[] {
   const value = metadata.annotations?.[SAFEGUARDS_ANNOTATION];
-  if (value === undefined || value === "true" || value === "false") return misplaced;
+  if (value === undefined || value === "true" || value === "false") return [];
   const path = key("metadata.annotations", SAFEGUARDS_ANNOTATION);
-  return [`${path}: must be "true" or "false", but is ${quoted(value)}, so the safeguards stay on`, ...misplaced];
+  return [`${path}: must be "true" or "false", but is ${quoted(value)}, so the safeguards stay on`];
 }
