@@ -7,6 +7,16 @@ import { PluginError } from "./extism-host.ts";
 
 export const WASI_MODULE = "wasi_snapshot_preview1";
 
+/** Unwinds a module that has called `proc_exit`. */
+export class ModuleExit extends PluginError {
+  readonly exitCode: number;
+
+  constructor(exitCode: number) {
+    super(`the module exited with the code ${exitCode}`);
+    this.exitCode = exitCode;
+  }
+}
+
 const ERRNO = { success: 0, badDescriptor: 8, invalid: 28, notImplemented: 52 };
 const STANDARD_STREAMS = 3;
 const CHARACTER_DEVICE = 2;
@@ -42,7 +52,7 @@ export function wasiImports(names: readonly string[], memory: () => ArrayBuffer)
     poll_oneoff: (subscriptions: number, events: number, count: number, at: number) =>
       count > 0 ? set32(at, poll(view(), subscriptions, events, count)) : ERRNO.invalid,
     proc_exit: (code: number) => {
-      throw new PluginError(`the module exited with the code ${code}`);
+      throw new ModuleExit(code);
     },
     fd_prestat_get: () => ERRNO.badDescriptor,
     fd_fdstat_get: (_descriptor: number, at: number) =>

@@ -18,6 +18,14 @@ describe("a plug-in", () => {
     for (const input of ["", "a", '{"request":{}}', "ä".repeat(100_000)]) expect(call("echo", input)).toBe(input);
   });
 
+  test("has succeeded if it exits with 0, and has failed with any other code", async () => {
+    const imports = [{ module: "wasi_snapshot_preview1", name: "proc_exit", params: ["i32"] as const }];
+    const functions = [0, 3].map((code) => ({ name: `exit${code}`, code: [op.i32(code), op.call(0), op.unreachable] }));
+    const { call } = await load(assemble({ imports, data: "", functions }));
+    expect(call("exit0")).toBe("");
+    expect(() => call("exit3")).toThrow("exited with the code 3");
+  });
+
   test("has hs_init called after _initialize", async () => {
     const set = (address: number) => [op.i32(address), op.i32(1), op.store8];
     const trapUnless = (address: number) => [op.i32(address), op.load8, op.isZero32, op.when(op.unreachable)];

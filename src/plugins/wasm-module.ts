@@ -1,5 +1,5 @@
 import { ExtismHost, PluginError, type PluginLogLevel } from "./extism-host.ts";
-import { WASI_MODULE, wasiImports } from "./wasi.ts";
+import { ModuleExit, WASI_MODULE, wasiImports } from "./wasi.ts";
 
 /** A loaded module. It keeps its memory and its variables between calls. */
 export interface LoadedModule {
@@ -30,6 +30,16 @@ const runtime = (globalThis as unknown as { readonly WebAssembly: WasmRuntime })
 /** Compiles in the background. */
 export const compileModule = (bytes: Uint8Array<ArrayBuffer>): Promise<CompiledModule> => runtime.compile(bytes);
 
+/** What an export returns. As in Agones, a module that exits with 0 has succeeded. */
+function codeOf(run: () => unknown): unknown {
+  try {
+    return run();
+  } catch (error) {
+    if (error instanceof ModuleExit && error.exitCode === 0) return 0;
+    throw error;
+  }
+}
+
 /** Loads an Extism plug-in. `WebAssembly` errors propagate. */
 export async function loadModule(
   source: Uint8Array<ArrayBuffer> | CompiledModule,
@@ -58,7 +68,7 @@ export async function loadModule(
       const run = exports[name];
       if (typeof run !== "function") throw new PluginError(`unknown function: ${name}`);
       return host.call(() => {
-        const code: unknown = run();
+        const code = codeOf(() => run());
         if (checksCode && code) throw new PluginError(`the function returned the code ${code}`);
       }, input);
     },
