@@ -1,5 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { amount, hostAddress, imageName, labelName, notEmpty, portRange, readableBy } from "./arguments.ts";
+import {
+  amount,
+  durationMs,
+  hostAddress,
+  imageName,
+  labelName,
+  notEmpty,
+  pastTime,
+  portRange,
+  readableBy,
+} from "./arguments.ts";
 
 /** The error message, or `undefined` if the value is accepted. */
 const errorOf = (parse: (text: string) => unknown, text: string): string | undefined => {
@@ -17,6 +27,20 @@ test("an invalid port range is rejected with the rule that it breaks", () => {
     expect(errorOf(portRange, text)).toContain("between 1 and 65535");
   for (const text of ["", "7000", "a-b", "7000-8000-9000", "-1-5", "7e3-8000", " 7000-8000"])
     expect(errorOf(portRange, text)).toContain("FIRST-LAST");
+});
+
+test("a duration can have days", () => {
+  const hours = ["1d", "0.5d", "1d12h", "90d", "3600"].map((text) => durationMs(text) / 3_600_000);
+  expect(hours).toEqual([24, 12, 36, 2160, 1]);
+  for (const text of ["d", "-1d", "1h1d", "1dd", "1d1"]) expect(errorOf(durationMs, text), text).toContain("7d");
+});
+
+test("a past time is a duration, a date in UTC or a time with its zone", () => {
+  const parse = (text: string) => pastTime(text, Date.parse("2027-01-10T12:00:00Z"));
+  for (const text of ["36h", "1d12h", "2027-01-09", "2027-01-09T00:00:00Z", "2027-01-09 01:00:00.000+01:00"])
+    expect(new Date(parse(text)).toISOString(), text).toBe("2027-01-09T00:00:00.000Z");
+  for (const text of ["yesterday", "08:00", "2027-02-30", "2027-01-09T08:00:00", "09.01.2027"])
+    expect(errorOf(parse, text), text).toContain("UTC");
 });
 
 test("an amount must be a positive quantity", () => {

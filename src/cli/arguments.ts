@@ -17,11 +17,22 @@ export function wholeNumber(text: string): number {
   return number;
 }
 
-/** Parses seconds or a duration, into milliseconds. */
+/** Parses seconds or a duration, into milliseconds. It can begin with days, which have 24 hours. */
 export function durationMs(text: string): number {
-  const ms = attempt(() => parseDuration(/^\d+$/.test(text) ? `${text}s` : text));
+  const inHours = text.replace(/^(\d*\.?\d+)d/, (_, days) => `${Number(days) * 24}h`);
+  const ms = attempt(() => parseDuration(/^\d+$/.test(text) ? `${text}s` : inHours));
   if (ms !== undefined && ms >= 0) return ms;
-  throw new InvalidArgumentError("It must be a number of seconds, or a duration such as 90s or 10m.");
+  throw new InvalidArgumentError("It must be a number of seconds, or a duration such as 90s, 10m or 7d.");
+}
+
+/** Parses a duration before `now`, a date in UTC or an RFC 3339 time, into milliseconds since the epoch. */
+export function pastTime(text: string, now: number): number {
+  const instant = /^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text;
+  const time = attempt(() => now - durationMs(text)) ?? attempt(() => Temporal.Instant.from(instant).epochMilliseconds);
+  if (time !== undefined) return Math.max(0, time);
+  throw new InvalidArgumentError(
+    "It must be a duration such as 12h or 7d, a date in UTC such as 2027-01-09, or a time with its zone such as 2027-01-09T18:00:00Z.",
+  );
 }
 
 /** Parses a duration of whole seconds, up to `max`. */

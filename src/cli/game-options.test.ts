@@ -7,6 +7,9 @@ test.for([
   ["2048Mi", "2Gi", "128Mi"],
   ["0.5Gi", "512Mi", "128Mi"],
   ["100M", "100M", "100M"],
+  ["2G", "2G", "128Mi"],
+  ["512m", "512Mi", "128Mi"],
+  ...["2g", "2gb", "2GB", "2GiB", "2gi"].map((size) => [size, "2Gi", "128Mi"]),
 ])("--memory %s is the limit %s, with a request of %s", async ([size, limit, request]) => {
   const { out } = await startCommand(`init -f - --memory ${size}`).ended;
   expect(parseAllDocuments(out)[0]?.toJS().spec.template.spec.template).toMatchObject({
@@ -15,12 +18,21 @@ test.for([
   });
 });
 
-test.for(["512m", "512", "0", "2GB", "1Ei"])("--memory %s is refused", async (size) => {
+test.for(["512", "512k", "0", "2b", "1Ei"])("--memory %s is refused", async (size) => {
   const { code, err } = await startCommand(`init -f - --memory ${size}`).ended;
   expect([code, err]).toEqual([2, expect.stringContaining("such as 512Mi")]);
 });
 
-test("--memory warns where it has no effect", () => {
-  expect(memoryWarnings({ memory: "1Gi" }, "linux")).toEqual([]);
+test("a choice is accepted in any letter case", async () => {
+  const { out } = await startCommand("init -f - --strategy recreate --protocol tcp").ended;
+  expect(parseAllDocuments(out)[0]?.toJS().spec).toMatchObject({
+    strategy: { type: "Recreate" },
+    template: { spec: { ports: [{ protocol: "TCP" }] } },
+  });
+});
+
+test("--memory says that the game cannot see its limit, or that it has no effect", () => {
+  expect(memoryWarnings({}, "linux")).toEqual([]);
+  expect(memoryWarnings({ memory: "2G" }, "linux")).toEqual([expect.stringMatching(/1907 MiB.*heap limit/)]);
   expect(memoryWarnings({ memory: "1Gi" }, "darwin")).toEqual([expect.stringContaining("no effect")]);
 });

@@ -98,11 +98,15 @@ export function addGameOptions(
   });
 }
 
-/** In the form that the API stores, so that repeating a command changes nothing. */
+/**
+ * In the form that the API stores, so that repeating a command changes nothing. A Kubernetes quantity keeps its meaning. Other
+ * units are binary, as in Docker and Java. That includes 512m, which as a quantity is half a byte.
+ */
 function memoryLimit(text: string): string {
-  const quantity = quantityOf(text);
-  // 512m is a valid quantity, of about half a byte.
-  if (!quantity || (numberOf(text) ?? 0) < MIN_MEMORY_BYTES || (numberOf(text) ?? 0) > MAX_MEMORY_BYTES)
+  const binary = text.replace(/ ?([kmgtp])i?b?$/i, (_, unit: string) => `${unit.toUpperCase()}i`);
+  const isInRange = (bytes = 0): boolean => bytes >= MIN_MEMORY_BYTES && bytes <= MAX_MEMORY_BYTES;
+  const quantity = quantityOf([text, binary].find((each) => isInRange(numberOf(each))) ?? "");
+  if (!quantity)
     throw new InvalidArgumentError("It must be a size from 1Mi to 1Pi with its unit, such as 512Mi or 2Gi.");
   return quantityToString(quantity);
 }
@@ -115,13 +119,15 @@ export function memorySettings({ memory }: Pick<GameOptions, "memory">) {
   return { metadata, resources: { requests: { memory: request }, limits: { memory } } };
 }
 
-export const memoryWarnings = (
-  { memory }: Pick<GameOptions, "memory">,
-  platform: string = process.platform,
-): string[] =>
-  memory !== undefined && platform !== "linux"
-    ? ["--memory has no effect on this machine, because the local cluster limits memory only on Linux"]
-    : [];
+export function memoryWarnings({ memory }: Pick<GameOptions, "memory">, platform: string = process.platform): string[] {
+  if (memory === undefined) return [];
+  if (platform !== "linux")
+    return ["--memory has no effect on this machine, because the local cluster limits memory only on Linux"];
+  const limit = `${Math.floor((numberOf(memory) ?? 0) / 2 ** 20)} MiB`;
+  return [
+    `a local game cannot see its memory limit of ${limit}, so give it a lower heap limit of its own, if it has a heap`,
+  ];
+}
 
 /** The counter that `--players-command` sets. */
 export const countersFor = ({ playersCommand }: Pick<GameOptions, "playersCommand">) =>

@@ -3,6 +3,7 @@ import type { AgentPort } from "#local/agent.ts";
 import type { Installation } from "#local/installation.ts";
 import { StadionError } from "#operations/errors.ts";
 import { programName } from "#operations/hints.ts";
+import { acceptAnyCase } from "#runtime/any-case.ts";
 import { notEmpty } from "./arguments.ts";
 import type { ClusterFlags } from "./kubernetes-cluster.ts";
 import type { Terminal } from "./output.ts";
@@ -162,7 +163,7 @@ export async function createProgram(options: ProgramOptions, words: readonly str
       if (all || name === called) (await load())(program, session, installation);
   }
   program.commandsGroup("Help:").helpCommand("help [command]", "show help for a command");
-  return program;
+  return acceptAnyCase(program);
 }
 
 function checkClusterFlags(program: Command, command: Command): void {

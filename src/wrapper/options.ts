@@ -2,6 +2,7 @@
 import { constants } from "node:os";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { STOP_TARGETS, type StopTarget } from "#api/core/supervision.ts";
+import { acceptAnyCase } from "#runtime/any-case.ts";
 
 export interface WrapperOptions {
   readonly readyOnLog?: RegExp;
@@ -151,7 +152,7 @@ export function wrapperFlags(options: WrapperOptions): string[] {
 
 /** Adds everything but the action. */
 export function defineWrapCommand(command: Command): Command {
-  return addWrapperOptions(command)
+  return acceptAnyCase(addWrapperOptions(command))
     .description("run a game that has no SDK, and call Ready, Health and Shutdown for it")
     .argument("<command...>", "program and arguments, after --")
     .hook("preAction", () => {

@@ -1,6 +1,5 @@
 /** Validates Buffer, Counter and List policies. */
 import type { FeatureGates } from "../agones/feature-gates.ts";
-import { NOT_NEGATIVE } from "../agones/gameserver/validate-resources.ts";
 import { child, type FieldError, forbidden, invalid, required } from "../meta/field.ts";
 import type { BufferPolicy, CapacityPolicy } from "./policy.ts";
 
@@ -70,7 +69,7 @@ function validateBuffered(policy: Buffered, path: string): readonly FieldError[]
     if (min < 1) errors.push(belowOne(minPath));
     return errors;
   }
-  if (bufferSize <= 0) errors.push(invalid(size, bufferSize, NOT_NEGATIVE));
+  if (bufferSize <= 0) errors.push(invalid(size, bufferSize, "must be at least 1"));
   if (max < bufferSize) {
     errors.push(invalid(maxPath, max, `${maxName} should be bigger than or equal to bufferSize`));
   }

@@ -28,7 +28,6 @@ import { loadKubernetesCluster } from "../kubernetes-cluster.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
-const DAY_MS = 86_400_000;
 const DEPLOYMENTS = builtIn<KubeObject & { readonly spec: { readonly template: Pick<Pod, "spec"> } }>(
   "apps",
   "Deployment",
@@ -209,8 +208,7 @@ function namespaces(text: string, before: readonly string[] = []): readonly stri
 }
 
 function lifetimeMs(text: string): number {
-  const days = /^(\d{1,5})d$/.exec(text)?.[1];
-  const ms = days ? Number(days) * DAY_MS : attempt(() => durationMs(text));
+  const ms = attempt(() => durationMs(text));
   if (ms) return ms;
   throw new InvalidArgumentError("It must be a positive duration, such as 12h or 90d.");
 }

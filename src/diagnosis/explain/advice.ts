@@ -17,7 +17,8 @@ const PASS_ON_EXIT_CODE =
 const BY_REASON: Partial<Record<EndReason, string>> = {
   Crashed: `${READ_OUTPUT} A game that ends on purpose must call Shutdown() or exit with 0. ${NORMAL_EXIT_CODES}`,
   ExitCodeLost: PASS_ON_EXIT_CODE,
-  OutOfMemory: "Raise resources.limits.memory of the game's container (--memory of run), or look for a leak.",
+  OutOfMemory:
+    "Raise resources.limits.memory of the game's container (--memory of run), or look for a leak. A local game cannot see that limit, so give it a lower heap limit: -Xmx for Java, --max-old-space-size for Node.js, or DOTNET_GCHeapHardLimit for .NET.",
   HealthTimeout: "Look for a hang, and check that the game calls Health() within health.periodSeconds.",
   NeverReady: "The game must call Ready() and keep running. If it loads slowly, raise health.initialDelaySeconds.",
   LaunchFailed: `Check that the game accepts the allocation's parameters, and keeps running. ${READ_OUTPUT}`,

@@ -38,10 +38,10 @@ const buffers: readonly ValidationCase[] = [
     `Invalid ${bufferPath}.minReplicas: Invalid value: 31: minReplicas should be smaller than maxReplicas`,
   ]),
   row("a missing buffer size, which counts as 0", buffered({ bufferSize: undefined }), [
-    `Invalid ${bufferPath}.bufferSize: Invalid value: 0: ${NEGATIVE}`,
+    `Invalid ${bufferPath}.bufferSize: Invalid value: 0: must be at least 1`,
   ]),
   row("a negative buffer size", buffered({ bufferSize: -1 }), [
-    `Invalid ${bufferPath}.bufferSize: Invalid value: -1: ${NEGATIVE}`,
+    `Invalid ${bufferPath}.bufferSize: Invalid value: -1: must be at least 1`,
   ]),
   row("a maximum below the buffer size", buffered({ bufferSize: 31 }), [
     `Invalid ${bufferPath}.maxReplicas: Invalid value: 30: maxReplicas should be bigger than or equal to bufferSize`,
@@ -89,7 +89,7 @@ const capacities: readonly ValidationCase[] = (["Counter", "List"] as const).fla
       `Invalid ${path}.minCapacity: Invalid value: 101: minCapacity should be smaller than maxCapacity`,
     ]),
     row(`a ${member} policy's buffer of 0`, policy({ bufferSize: 0 }), [
-      `Invalid ${path}.bufferSize: Invalid value: 0: ${NEGATIVE}`,
+      `Invalid ${path}.bufferSize: Invalid value: 0: must be at least 1`,
     ]),
     row(`a ${member} policy's maximum below its buffer`, policy({ bufferSize: 101 }), [
       `Invalid ${path}.maxCapacity: Invalid value: 100: maxCapacity should be bigger than or equal to bufferSize`,
@@ -250,7 +250,7 @@ const chains: readonly ValidationCase[] = [
     `Required ${chainPath}[0].policy.webhook: Required value: webhook policy config params are missing`,
   ]),
   row("an entry with an invalid policy, under the entry's path", chain(entry("a", buffered({ bufferSize: 0 }))), [
-    `Invalid ${chainPath}[0].policy.buffer.bufferSize: Invalid value: 0: ${NEGATIVE}`,
+    `Invalid ${chainPath}[0].policy.buffer.bufferSize: Invalid value: 0: must be at least 1`,
   ]),
   row("an entry with an invalid schedule", chain(entry("a", period({ startCron: "0 0 0 0 0" }))), [
     `Invalid ${chainPath}[0].policy.schedule.activePeriod.startCron: Invalid value: "0 0 0 0 0": invalid startCron: beginning of range (0) below minimum (1): 0`,
