@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import type { JsonObject } from "#api/meta/json.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { INSTALL_COMMAND, PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
@@ -41,30 +42,38 @@ test("a game in a family that its Pod lacks is Ready, with a warning", async () 
   const other = own === "udp4" ? "udp6" : "udp4";
   const bind = (type: string) => `dgram.createSocket({ type: "${type}", ipv6Only: ${type === "udp6"} }).bind(7654)`;
   const [image] = /localhost\/\S+/.exec(readFileSync(EXAMPLE_FLEET, "utf8")) ?? [];
-  const game = (name: string, script: string, wrapper: readonly string[] = []) =>
+  const game = (name: string, launch: JsonObject | undefined, ...command: readonly string[]) =>
     fleet(name, 1, {
-      ...(wrapper.length === 0 && { launch: { when: "Allocated", readyOnPort: "default" } }),
+      launch,
       ports: [{ name: "default", containerPort: 7654 }],
-      template: { spec: { containers: [{ name: "game", image, command: [...wrapper, "node", "--eval", script] }] } },
+      template: { spec: { containers: [{ name: "game", image, command }] } },
     });
+  const onPort = { readyOnPort: "default" };
+  const wrong = ["node", "--eval", bind(other)];
   await cluster.apply(
-    game("wrong", bind(other)),
-    game("wrapped", bind(other), ["node", "/app/wrap.mjs", "--ready-on-port", "7654", "--"]),
-    game("both", `${bind(other)}; setTimeout(() => ${bind(own)}, 200)`),
+    game("wrong", onPort, ...wrong),
+    game("launched", { ...onPort, when: "Allocated" }, ...wrong),
+    game("wrapped", undefined, "node", "/app/wrap.mjs", "--ready-on-port", "7654", "--", ...wrong),
+    game("both", onPort, "node", "--eval", `${bind(other)}; setTimeout(() => ${bind(own)}, 200)`),
   );
-  for (const name of ["wrong", "wrapped", "both"]) await untilReady(cluster, name, 1);
+  const names = ["wrong", "launched", "wrapped", "both"];
+  for (const name of names) await untilReady(cluster, name, 1);
   const warning = `listens only on ${other === "udp4" ? "IPv4" : "IPv6"}`;
-  const warned = addresses.length === 1 ? ["wrapped", "wrong"] : [];
+  const unlessDualStack = (...fleets: string[]) => (addresses.length === 1 ? fleets : []);
   await retry(async () => {
     const lines = (await stadion("status")).split("\n").filter((line) => line.includes(warning));
-    expect(lines.map((line) => /wrong|wrapped|both/.exec(line)?.[0]).sort()).toEqual(warned);
+    const warned = names.filter((name) => lines.some((line) => line.includes(name)));
+    // A launched game has run only on its test server so far.
+    expect(warned).toEqual(unlessDualStack("wrong", "wrapped"));
   }, 30_000);
-  for (const name of ["wrong", "both"])
-    expect((await stadion(`why ${name}`)).split(warning).length - 1).toBe(warned.includes(name) ? 1 : 0);
+  const explained = [];
+  for (const name of names) if ((await stadion(`why ${name}`)).includes(warning)) explained.push(name);
+  expect(explained).toEqual(unlessDualStack("wrong", "launched", "wrapped"));
 });
 
 test("an install and an upgrade print no warning, and no request has used a deprecated API", async () => {
   expect([installWarnings, await helmWarnings()]).toEqual(["", ""]);
   const metrics = await cluster.kubectl("get", "--raw=/metrics");
-  expect(metrics.match(/^apiserver_requested_deprecated_apis\{.*/gm) ?? []).toEqual([]);
+  // Kubernetes itself uses Endpoints, which the chart's roles do not grant.
+  expect(metrics.match(/^apiserver_requested_deprecated_apis\{(?!.*resource="endpoints").*/gm) ?? []).toEqual([]);
 });
