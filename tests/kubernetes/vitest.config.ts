@@ -1,5 +1,6 @@
 import { defineConfig } from "vitest/config";
 import { fullTag, nativeModules } from "../../vitest.config.ts";
+import { IS_IPV4_ONLY } from "./pod-cluster/ip-families.ts";
 
 const slow = process.env.STADION_SMOKE ? ["**/*.full.test.ts"] : [];
 const root = `${import.meta.dirname}/../..`;
@@ -43,6 +44,7 @@ export default defineConfig({
           name: "pods",
           sequence: { groupOrder: 1 },
           include: ["tests/kubernetes/pods/*.test.ts"],
+          exclude: process.env.STADION_SMOKE && IS_IPV4_ONLY ? [...slow, "**/ip-families.test.ts"] : slow,
           testTimeout: 600_000,
           hookTimeout: 600_000,
         },

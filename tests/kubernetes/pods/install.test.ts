@@ -72,7 +72,9 @@ test("helm test passes", async () => {
   expect(await cluster.helm("test", RELEASE, "--logs")).toContain("Get a UDP reply: ok");
 });
 
-test("after an upgrade that turns on tokens, one allocates until it is revoked, and certificates still work", async () => {
+test("after an upgrade that turns on tokens, one allocates until it is revoked, and certificates still work", {
+  tags: "full",
+}, async () => {
   await cluster.install("stadion.allocator.tokens.enabled=true");
   const stadion = (command: string) =>
     startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${command}`).ended;

@@ -1,4 +1,4 @@
-/** Matches in each of the cluster's IP families. CI runs this file on an IPv6-only cluster. */
+/** Matches in each of the cluster's IP families. A smoke run has this file only on a cluster with IPv6. */
 import { readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -37,7 +37,7 @@ test("the example game is allocated, replies in each family, and ends its match"
   await retry(async () => expect(await stadion("match get first")).toContain("Completed"));
 });
 
-test("a game in a family that its Pod lacks is Ready, with a warning", async () => {
+test("a game in a family that its Pod lacks is Ready, with a warning", { tags: "full" }, async () => {
   const own = isIPv4(addresses[0] ?? "") ? "udp4" : "udp6";
   const other = own === "udp4" ? "udp6" : "udp4";
   const bind = (type: string) => `dgram.createSocket({ type: "${type}", ipv6Only: ${type === "udp6"} }).bind(7654)`;
