@@ -47,12 +47,10 @@ test.each([
   expect(await classify(account, request)).toBe(expected);
 });
 
-test(
-  "600 waiting callers stop no server, allocation or leader, and no other priority level queues",
-  { tags: "full" },
-  async () => {
-    const { fullMs } = await expectShortageToEnd(shortage);
-    expect(fullMs).toMatchObject({ "workload-low": 0, "workload-high": 0, "leader-election": 0, "stadion-sdk": 0 });
-  },
-  120_000,
-);
+test("600 waiting callers stop no server, allocation or leader, and no other priority level queues", {
+  tags: "full",
+  timeout: 120_000,
+}, async () => {
+  const { fullMs } = await expectShortageToEnd(shortage);
+  expect(fullMs).toMatchObject({ "workload-low": 0, "workload-high": 0, "leader-election": 0, "stadion-sdk": 0 });
+});

@@ -1,9 +1,11 @@
 /** Finds what needs attention. It uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
+
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { WRONG_FAMILY_ANNOTATION, wrongFamilyWarning } from "#api/core/supervision.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
@@ -203,6 +205,8 @@ export function serverProblems(
     );
   if (isTerminal(server) && !isBeingDeleted(server))
     return about(error("ServerFailed", ending ? describeFailure(ending) : `Its state is ${server.status?.state}`));
+  const family = server.metadata.annotations?.[WRONG_FAMILY_ANNOTATION];
+  if (family && !isBeingDeleted(server)) return about(warning("PortNotReachable", wrongFamilyWarning(family)));
   const problem = start && diagnoseServer(server, start.podOf(server), start.now);
   if (!problem) return [];
   return about((problem.reason === "ServersStuck" ? warning : error)("ServerDoesNotStart", problem.detail));

@@ -14,6 +14,7 @@ export const PROBLEM_TITLES = {
   ServerFailed: "Server has failed",
   StopFailed: "Game failed to stop",
   Abandoned: "Server was allocated to a caller that had left",
+  PortNotReachable: "Players cannot reach the game",
   AboveMemoryLimit: "Game is above its memory limit",
   LowMemory: "Host is low on memory",
   LocalHost: "Problem on this host",
