@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ROOT } from "./sources.ts";
 
-const MAX_WORDS = 100_000;
+const MAX_WORDS = 146_500;
 
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 const pages = (pattern: string): string[] => globSync(pattern, { cwd: ROOT });
@@ -15,9 +15,10 @@ const hasExample = (page: string): boolean =>
     /^\$ .*\n(?:(?: .*|\.\.\.)\n)*(?![$ ]|\.\.\.\n)./m.test(block),
   );
 
-test("the README and the manual have at most 100,000 words, as wc -w counts them", () => {
-  const words = ["README.md", ...pages("docs/**/*.md")].flatMap((file) => read(file).match(/\S+/g) ?? []);
-  expect(words.length, "leave out rare cases, or move them to maintainers/rules/").toBeLessThanOrEqual(MAX_WORDS);
+test("the README, the manual and the maintainers' pages have at most 146,500 words, as wc -w counts them", () => {
+  const files = ["README.md", ...pages("{docs,maintainers}/**/*.md")];
+  const words = files.flatMap((file) => read(file).match(/\S+/g) ?? []);
+  expect(words.length, "leave out rare cases, and what repeats the code").toBeLessThanOrEqual(MAX_WORDS);
 });
 
 test("every reference page has an example with its result", () => {
