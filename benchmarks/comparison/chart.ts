@@ -10,6 +10,7 @@ const NOTE_HEIGHT = 17;
 const NOTES = [
   "Stadion 0.13.0 and Agones 1.64-dev on two cores. Times and rates within 50% of each other count as about the same.",
   "With 2,000 servers, Agones is tuned. On real Pods, the chart shows its better result, default or tuned.",
+  "The test cluster's settings inflate Agones' figures at eight matches a second, and from full to zero the ranges overlap.",
 ];
 const SYSTEMS = [
   { field: "stadion", name: "Stadion", color: "#1f6feb" },

@@ -42,6 +42,7 @@ const NEW_POD = "Each match gets a new Pod";
 const READY_AGAIN = "The game keeps its process, and calls Ready() again";
 const SIXTY_GAMES = "60 games on one node";
 const LARGE_FLEET = "2,000 simulated servers";
+const BAD_DAYS = `${RANDOM_DAYS.length} days of simulated failures`;
 
 export const savedComparisons = (): readonly Comparison[] => [
   { title: "From zero to Ready", conditions: LARGE_FLEET, ...inSeconds(saved("launch-day", "launch-scale-up")) },
@@ -57,7 +58,8 @@ export const savedComparisons = (): readonly Comparison[] => [
     conditions: `${LARGE_FLEET}, eight matches a second`,
     ...saved("launch-day", "launch-match-api-server-cpu"),
   },
-  { title: "Matches lost", conditions: `${RANDOM_DAYS.length} days of simulated failures`, ...lostMatches() },
+  { title: "Requests refused", conditions: `${BAD_DAYS}, no retry`, ...onBadDays("refused", "requests") },
+  { title: "Matches cut short", conditions: BAD_DAYS, ...onBadDays("cut", "matches") },
   {
     title: "Time for one allocation",
     conditions: "40 Pods, one caller",
@@ -112,18 +114,18 @@ const inSeconds = (duration: Result): Result => ({
   agones: Math.round(duration.agones / 1000),
 });
 
-function lostMatches(): Result {
+function onBadDays(loss: "refused" | "cut", unit: string): Result {
   const lostOn = (system: string): number[] => {
     const scores = new SavedScores(join(BENCHMARKS, "bad-days", `${system}.json`));
     return RANDOM_DAYS.map((day) => {
       const score = scores.of(day);
       if (!score) throw new Error(`benchmarks/bad-days/${system}.json has no current result for ${day.name}`);
-      return score.asked - score.played;
+      return score[loss];
     });
   };
   const [stadion, agones] = [lostOn("stadion"), lostOn("agones")];
   return {
-    unit: "matches",
+    unit,
     stadion: sum(stadion),
     agones: sum(agones),
     isAboutTheSame: couldBeChance(stadion.map((lost, day) => lost - (agones[day] ?? 0))),
