@@ -83,12 +83,13 @@ test("repeats and confirmations follow a pin", async () => {
   expect(endpoint("eu").calls).toHaveLength(0);
 });
 
-/** Replaces what differs between two processes: the replica's ID, senders, UIDs and resource versions. */
+/** Replaces what differs between two processes: the replica's ID, senders, UIDs and resource versions. Leaves out a match's times, which 0.3.0 lacks. */
 function comparable({ servers, records }: StoredKeys): unknown {
   const [replica = ""] = records.find(({ spec }) => spec?.key === "island")?.spec?.attempt?.id.split(".") ?? [];
   const sorted = records.toSorted((a, b) => (a.metadata.name ?? "").localeCompare(b.metadata.name ?? ""));
   return JSON.parse(
     JSON.stringify({ servers, records: sorted })
+      .replaceAll(/,\\?"stadion\.dev\/match-times\\?":\\?"[\d,+]+\\?"/g, "")
       .replaceAll(replica, "REPLICA")
       .replaceAll(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, "SENDER")
       .replaceAll(/uid-\d+\/\d+/g, "UID/VERSION")

@@ -368,7 +368,8 @@ describe("a leader that dies", () => {
 
   test("leaves a repeated request its caller's limits, and only the time that is left", async () => {
     const { leader, standby, send, wait } = await open();
-    const caller = { namespaces: ["default"], viaApiServer: true, loadId: "load" };
+    const trace = { traceparent: "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", tracestate: "vendor=1" };
+    const caller = { namespaces: ["default"], viaApiServer: true, loadId: "load", ...trace };
     const given = { ...hint, retryMs: 700, nonce: "nonce", server: "a" };
     await send({ ...KEYED, waitSeconds: 10 }, { ...caller, hint: given, timeoutMs: 20_000 });
     await wait(3000);
