@@ -86,7 +86,7 @@ export const CONTROLLER = {
     ...historySettings,
     "log-url": {
       ...text({
-        default: undefined,
+        default: "",
         help: "the template for links to a game's log in a log store; needs the match history",
       }),
       kind: LOG_URL_RULE,
