@@ -36,7 +36,7 @@ async function standIn(name: string, host: string, port: number): Promise<void> 
   await once(resources.use(server).listen(port, host), "listening");
 }
 
-/** Resolves the given names, and every other to `other`. */
+/** Resolves the given names, and every other to `other`. No name has an IPv6 address. */
 async function startDns(addresses: Readonly<Record<string, string>>, other: string): Promise<number> {
   const socket = resources.use(createSocket("udp4"));
   socket.on("message", (query, { port, address }) => {
@@ -45,9 +45,10 @@ async function startDns(addresses: Readonly<Record<string, string>>, other: stri
     for (; query[at]; at += query[at]! + 1) labels.push(query.toString("latin1", at + 1, at + 1 + query[at]!));
     const name = labels.join(".");
     const isUnknownServer = !addresses[name] && /^[^.]+\.four\.default\.svc\.cluster\.local$/.test(name);
-    const header = Buffer.from(isUnknownServer ? "81830001000000000000" : "81800001000100000000", "hex");
+    const hasAnswer = !isUnknownServer && query.readUInt16BE(at + 1) === 1;
+    const header = Buffer.from(`818${isUnknownServer ? 3 : 0}0001000${Number(hasAnswer)}00000000`, "hex");
     const ip = Buffer.from((addresses[name] ?? other).split(".").map(Number));
-    const answer = isUnknownServer ? [] : [Buffer.from("c00c00010001000000050004", "hex"), ip];
+    const answer = hasAnswer ? [Buffer.from("c00c00010001000000050004", "hex"), ip] : [];
     socket.send(Buffer.concat([query.subarray(0, 2), header, query.subarray(12, at + 5), ...answer]), port, address);
   });
   await once(socket.bind(0, "127.0.0.1"), "listening");
