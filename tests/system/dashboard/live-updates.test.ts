@@ -149,6 +149,30 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await expectVoid("Delete server", "already ended");
   });
 
+  test("a release that waits for a match says so, and a paused fleet's change can be discarded", async () => {
+    await rollOut("world", "one");
+    await cluster.stadion("allocate world");
+    await release("world", "two");
+    await go("fleets");
+    await shows(page.getByRole("row").filter({ hasText: "world" }), /Waiting.*rev\. 1/);
+    await goToFleet("world");
+    await shows(region(page, "Rollout"), /Waiting.*revision 2 waits.*0 of 1 running/);
+
+    const { template } = (await cluster.fleet("world")).spec;
+    await release("world", "unwanted", { spec: { paused: true } });
+    await button(page, "Discard change").click();
+    await shows(dialog().getByRole("deletion"), "value: unwanted");
+    await dialog().getByRole("button", { name: "Discard change" }).click();
+    await dialog().waitFor({ state: "detached" });
+    expect((await cluster.fleet("world")).spec).toMatchObject({ paused: true, template });
+
+    await release("world", "unwanted", { spec: { paused: true } });
+    await cluster.stadion("rollout undo world");
+    await cluster.stadion("rollout resume world");
+    await shows(region(page, "Rollout"), /Waiting.*revision 2 waits/);
+    await cluster.stadion("delete fleet world");
+  });
+
   test("a paused fleet shows what runs and what waits, and Resume releases only what it showed", async () => {
     await rollOut("held", "one");
     await goToFleet("held");
