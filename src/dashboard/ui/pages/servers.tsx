@@ -110,14 +110,11 @@ function Names({ server: { world, matchId, similar } }: { server: ServerRow }): 
 }
 
 /** The list of running servers, or of ended ones. */
-/** What else the search finds. Empty if nothing. */
-const alsoFound = ({ matchCount, refusalCount }: ServersView): string =>
-  [
-    matchCount > 0 && plural(matchCount, "match", "matches"),
-    refusalCount > 0 && plural(refusalCount, "refused request"),
-  ]
-    .filter(Boolean)
-    .join(" and ");
+/** What else the search finds. */
+const alsoFound = ({ matchCount, refusalCount }: ServersView): string[] => [
+  ...(matchCount > 0 ? [plural(matchCount, "match", "matches")] : []),
+  ...(refusalCount > 0 ? [plural(refusalCount, "refused request")] : []),
+];
 
 export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNode {
   const { type, servers, fleets, recordsUnavailable } = view;
@@ -162,13 +159,13 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
           ))}
         </div>
       )}
-      {alsoFound(view) && (
-        <p>
+      {alsoFound(view).map((found) => (
+        <p key={found}>
           <a href={hrefWith({ view: "matches", state: undefined, node: undefined, uid: undefined, sort: undefined })}>
-            The search also finds {alsoFound(view)}
+            The search also finds {found}
           </a>
         </p>
-      )}
+      ))}
       <div class="card">
         <nav class="tabs" aria-label="State">
           {[[undefined, "All"], ...(ended ? ENDED_TABS : RUNNING_TABS)].map(([state, title]) => (
