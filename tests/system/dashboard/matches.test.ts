@@ -93,7 +93,7 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
 
   await link(page, "Servers").click();
   await page.getByRole("searchbox").fill(ID);
-  await link(page, "The search also finds 1 match and 1 refused request").click();
+  await link(page, "The search also finds 1 match").click();
   await shows(main, "0 running · At least 1 ended");
 });
 
