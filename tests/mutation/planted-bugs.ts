@@ -35,8 +35,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/controllers/fleet/decide-closed.ts",
     from: 'return replicas === 0 || rollout.phase === "Complete";',
     to: "return false;",
-    breaks: ["a complete release gives no new match the old build"],
-    likelyWith: ["release", "ready-again"],
+    // Explored fleets are rarely full, so one test of the simulation has a smaller fleet.
+    test: "tests/fault-simulation/explore/explore.test.ts",
   },
   "stale-scale-down": {
     effect: "scale-down rereads the server, and so removes one that was just allocated",

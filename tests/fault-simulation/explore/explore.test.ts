@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { type History, select } from "../judge/history.ts";
 import { Coverage } from "./coverage.ts";
-import { describeFailure, explore } from "./explore.ts";
+import { describeFailure, explore, type Load } from "./explore.ts";
 import { consistent, type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 
-async function run(seed: number, features = featuresOf(seed)): Promise<History> {
-  const { history, failures } = await explore(seed, features);
+async function run(seed: number, features = featuresOf(seed), load?: Load): Promise<History> {
+  const { history, failures } = await explore(seed, features, load);
   const failure = failures.find(({ known }) => !known);
   if (failure)
     expect.fail(
@@ -98,6 +98,11 @@ test("backends that store their results never ask by a match's ID alone", { tags
     new Set(["allocate", "replace", "get", "list", "join", "confirm", "end"]),
   );
   expect(calls.filter(({ call, server }) => ["join", "confirm", "end"].includes(call) && !server)).toEqual([]);
+});
+
+test.for([1, 2, 3])("a queue at a full fleet gets the new build (seed %i)", { tags: "slow" }, async (seed) => {
+  const history = await run(seed, ["release", "recreate", "ready-again"], { replicas: 2 });
+  expect(select(history, "joined", { build: "2" }).length).toBeGreaterThan(0);
 });
 
 test("a repeat stays with a cluster that lacks its API server", { tags: "slow" }, async () => {

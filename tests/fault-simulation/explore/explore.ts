@@ -39,11 +39,13 @@ export interface Exploration {
   readonly failures: readonly Failure[];
 }
 
-interface Load {
+export interface Load {
   /** Each further round repeats the traffic, without faults. */
   readonly rounds?: number;
   /** The autoscaler's `bufferSize`. */
   readonly buffer?: number;
+  /** The size of each fleet without an autoscaler. */
+  readonly replicas?: number;
 }
 
 function settingsOf(seed: number, features: readonly Feature[]): Settings {
@@ -73,7 +75,7 @@ async function connectRegions({ has, clusters, oneWayMs }: Context): Promise<voi
     }
 }
 
-async function play(context: Context, { rounds = 1, buffer }: Load): Promise<void> {
+async function play(context: Context, { rounds = 1, ...sizes }: Load): Promise<void> {
   const { has, home, clusters, record } = context;
   for (const [region, cluster] of clusters)
     cluster.workload = {
@@ -82,7 +84,7 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
       observeFleet: recordRollouts(context, region),
     };
   if (has("regions")) await connectRegions(context);
-  const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster, buffer));
+  const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster, sizes));
   const verdict = () => judge(operators.map((operator) => ({ ...operator.inspect(), at: 0 })));
   for (const operator of operators) await operator.install();
   await context.waitUntil(RECOVERY_MS, () => !verdict().some(({ rule }) => rule === "each fleet refills"));

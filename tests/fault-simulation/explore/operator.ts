@@ -67,11 +67,12 @@ export class Operator {
   readonly #cluster: Simulation;
   readonly #replicas: number;
 
-  constructor(context: Context, region: string, cluster: Simulation, buffer = BUFFER) {
+  constructor(context: Context, region: string, cluster: Simulation, sizes: { buffer?: number; replicas?: number }) {
+    const { buffer = BUFFER, replicas = REPLICAS / context.clusters.size } = sizes;
     this.#context = context;
     this.#region = region;
     this.#cluster = cluster;
-    this.#replicas = context.has("autoscaler") ? buffer : REPLICAS / context.clusters.size;
+    this.#replicas = context.has("autoscaler") ? buffer : replicas;
   }
 
   async install(): Promise<void> {
