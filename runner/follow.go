@@ -1,5 +1,5 @@
 // This file remembers which process held the game's port, so that a stop does not take a later upload for the game.
-// src/runtime/supervision/follow-game.ts does the same.
+// src/supervision/follow-game.ts does the same.
 
 package main
 

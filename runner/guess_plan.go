@@ -1,5 +1,5 @@
 // This file plans the stop of a game that has no stopTarget, by guessing what its launchers do. It sends no signal.
-// src/runtime/supervision/decide-guessed-stop.ts has the same rules, and tests/game-table/ compares the two.
+// src/supervision/decide-guessed-stop.ts has the same rules, and tests/game-table/ compares the two.
 
 package main
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// recordedProcess is an entry of testdata/plans.json. src/runtime/supervision/decide-guessed-stop.test.ts explains the fields.
+// recordedProcess is an entry of testdata/plans.json. src/supervision/decide-guessed-stop.test.ts explains the fields.
 type recordedProcess struct {
 	Command, Script                         string
 	Parent, Group, TerminalOwner            int

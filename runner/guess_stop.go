@@ -1,4 +1,4 @@
-// This file stops a game that has no stopTarget, as guess_plan.go plans it. src/runtime/supervision/guess-stop.ts takes the same steps.
+// This file stops a game that has no stopTarget, as guess_plan.go plans it. src/supervision/guess-stop.ts takes the same steps.
 
 package main
 

@@ -1,5 +1,5 @@
 // This file lets launchers work after their game, in a stop without a stopTarget.
-// src/runtime/supervision/outlast-launchers.ts takes the same steps.
+// src/supervision/outlast-launchers.ts takes the same steps.
 
 package main
 

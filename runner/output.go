@@ -1,5 +1,5 @@
 // This file keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher.
-// src/runtime/supervision/hold-output.ts has the same rules.
+// src/supervision/hold-output.ts has the same rules.
 
 package main
 

@@ -1,5 +1,5 @@
 // This file learns how a game below a script has exited by itself, which that script's exit code may hide.
-// src/runtime/supervision/own-exit.ts does the same.
+// src/supervision/own-exit.ts does the same.
 
 package main
 

@@ -1,5 +1,5 @@
 // This file pauses a script that only waits for its game. The game then stays a zombie after its exit, and /proc shows how it ended.
-// Nothing here reads a script's text. src/runtime/supervision/pause-script.ts has the same rules.
+// Nothing here reads a script's text. src/supervision/pause-script.ts has the same rules.
 // No script stays paused after the runner's death, because that ends the container.
 
 package main

@@ -1,5 +1,5 @@
 // This file finds out what a trap does with its signal. The game is suspended meanwhile, because only then does a signal to it show.
-// src/runtime/supervision/probe.ts does the same.
+// src/supervision/probe.ts does the same.
 
 package main
 

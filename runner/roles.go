@@ -1,4 +1,4 @@
-// This file tells a game from its launchers and helpers. src/runtime/supervision/decide-roles.ts has the same rules.
+// This file tells a game from its launchers and helpers. src/supervision/decide-roles.ts has the same rules.
 
 package main
 

@@ -1,4 +1,4 @@
-// This file says what a start script does around its game's command. src/runtime/supervision/decide-script.ts has the same rules.
+// This file says what a start script does around its game's command. src/supervision/decide-script.ts has the same rules.
 // The programs are the game and its launchers, one of which the script has started.
 
 package main

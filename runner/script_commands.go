@@ -1,5 +1,5 @@
 // This file splits a shell script into commands, well enough to find the one that starts the game.
-// src/runtime/supervision/decide-commands.ts does the same.
+// src/supervision/decide-commands.ts does the same.
 
 package main
 

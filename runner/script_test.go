@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// src/runtime/supervision/decide-script.test.ts expects the same.
+// src/supervision/decide-script.test.ts expects the same.
 func TestScripts(t *testing.T) {
 	for _, each := range readCases[struct{ Script, Game, Facts string }](t, "scripts.json") {
 		words := strings.Split(cmp.Or(each.Game, "game"), " ")

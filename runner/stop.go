@@ -1,5 +1,5 @@
 // This file stops a game as its stopTarget declares, and then stops what is left. Only its warnings use script text.
-// src/runtime/supervision/decide-declared-stop.ts has the same rules, and tests/game-table/ compares the two.
+// src/supervision/decide-declared-stop.ts has the same rules, and tests/game-table/ compares the two.
 
 package main
 

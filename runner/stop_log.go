@@ -1,4 +1,4 @@
-// This file logs the signals and exits of a stop. src/runtime/supervision/stop-log.ts writes the same lines.
+// This file logs the signals and exits of a stop. src/supervision/stop-log.ts writes the same lines.
 
 package main
 

@@ -1,4 +1,4 @@
-// This file has the actions that all ways of stopping a game share. src/runtime/supervision/stopper.ts has the same ones.
+// This file has the actions that all ways of stopping a game share. src/supervision/stopper.ts has the same ones.
 
 package main
 

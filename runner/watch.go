@@ -1,5 +1,5 @@
 // This file finds the game by its port, and notices that it has exited below a script that lives on.
-// src/runtime/supervision/watch-game.ts has the same rules.
+// src/supervision/watch-game.ts has the same rules.
 
 package main
 

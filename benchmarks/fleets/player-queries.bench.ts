@@ -14,7 +14,7 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { attempt } from "#api/meta/attempt.ts";
 import { connect } from "#local/connection.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { childrenOf } from "#runtime/supervision/process-tree.ts";
+import { childrenOf } from "#supervision/process-tree.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { processesOf } from "#tests/process-harness/processes.ts";
 import { compile, inFolder, privateMemory, processorMs, ROOT, RunningCluster, START, until } from "../cluster.ts";

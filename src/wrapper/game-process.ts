@@ -11,8 +11,8 @@ import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
-import { ChildGame } from "#runtime/supervision/child-game.ts";
-import { childrenOf, isGone } from "#runtime/supervision/process-tree.ts";
+import { ChildGame } from "#supervision/child-game.ts";
+import { childrenOf, isGone } from "#supervision/process-tree.ts";
 import {
   ASSUMED_GRACE_MS,
   declaredPortsIn,
@@ -20,7 +20,7 @@ import {
   isGameCodeUnseen,
   pollUntil,
   REACTION_MS,
-} from "#runtime/supervision/stop-request.ts";
+} from "#supervision/stop-request.ts";
 import {
   GAME_LOST,
   GAME_LOST_CODE,
@@ -29,7 +29,7 @@ import {
   sightGame,
   untilGameIsLost,
   untilOnlyScriptsRun,
-} from "#runtime/supervision/watch-game.ts";
+} from "#supervision/watch-game.ts";
 import type { WrapperOptions } from "./options.ts";
 import { addToInput, copyInput, openPipes } from "./pipes.ts";
 import { hasEndedItself, isLauncher } from "./script-exit.ts";

@@ -7,8 +7,8 @@ import { constants, fstatSync, lstatSync, mkdtempSync, openSync, readlinkSync, r
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Transform, type Writable } from "node:stream";
-import { filesOf } from "#runtime/supervision/process-tree.ts";
 import { writeToPipe } from "#runtime/write-to-pipe.ts";
+import { filesOf } from "#supervision/process-tree.ts";
 
 const INPUT = "/proc/self/fd/0";
 const NEWLINE = 0x0a;

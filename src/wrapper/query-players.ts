@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { systemClock } from "#runtime/clock.ts";
 import { killTree, sendSignal } from "#runtime/processes.ts";
-import { childrenOf } from "#runtime/supervision/process-tree.ts";
+import { childrenOf } from "#supervision/process-tree.ts";
 
 const QUERY_TIMEOUT_MS = 5_000;
 /** How much is kept from each end of a long output. Some programs print their error first, and others last. */

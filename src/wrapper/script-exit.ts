@@ -2,7 +2,7 @@
 import { readdirSync, readlinkSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
 import { type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
-import { childrenOf } from "#runtime/supervision/process-tree.ts";
+import { childrenOf } from "#supervision/process-tree.ts";
 
 /** Call while the game is ready. A game has a socket then, and a script has only children. False except on Linux. */
 export function isLauncher(pid: number): boolean {

@@ -37,7 +37,7 @@ const SIGHTING_MS = 3000;
 /** The game acts just after its answer. */
 const ACTION_MS = 500;
 
-/** The wrapper stands for all users of `src/runtime/supervision`, unless `ALL_GAMES` is set. */
+/** The wrapper stands for all users of `src/supervision`, unless `ALL_GAMES` is set. */
 export function runTable(name: SupervisorName, start: Supervisor): void {
   const runsAll = process.env.ALL_GAMES || ["runner", "Pod", "wrapper"].includes(name);
   for (const row of [...TABLE, ...LAUNCHERS, ...START_SCRIPTS].filter(

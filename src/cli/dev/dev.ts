@@ -16,7 +16,7 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { listeningSockets } from "#runtime/listening-ports.ts";
 import { aborted } from "#runtime/runnable.ts";
-import type { StopRequest } from "#runtime/supervision/stop-request.ts";
+import type { StopRequest } from "#supervision/stop-request.ts";
 import { type ParameterValues, programName } from "../game-options.ts";
 import type { Session } from "../session.ts";
 import { developmentLaunch, readyPorts, reportForGame, startingValues, stopRequest } from "./fleet-launch.ts";

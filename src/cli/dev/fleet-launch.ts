@@ -13,8 +13,8 @@ import type { ServerLifecycle } from "#local/development/server-lifecycle.ts";
 import { StadionError } from "#operations/errors.ts";
 import { parameterErrors } from "#rules/allocation/parameters.ts";
 import { launchesOnAllocation, parametersOf } from "#rules/gameserver/launch.ts";
-import type { StopRequest } from "#runtime/supervision/stop-request.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
+import type { StopRequest } from "#supervision/stop-request.ts";
 import { signalName } from "#wrapper/options.ts";
 import { launchWith, type ParameterValues } from "../game-options.ts";
 

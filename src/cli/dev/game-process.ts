@@ -8,8 +8,8 @@ import { StadionError } from "#operations/errors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
-import { ChildGame } from "#runtime/supervision/child-game.ts";
-import { ASSUMED_GRACE_MS, declaredPortsIn, type StopRequest } from "#runtime/supervision/stop-request.ts";
+import { ChildGame } from "#supervision/child-game.ts";
+import { ASSUMED_GRACE_MS, declaredPortsIn, type StopRequest } from "#supervision/stop-request.ts";
 import { copyInput, openPipes } from "#wrapper/pipes.ts";
 
 export interface GameProcessOptions {

@@ -5,25 +5,19 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
-import type { SeenGame } from "#runtime/supervision/decide-guessed-stop.ts";
-import { followGame } from "#runtime/supervision/follow-game.ts";
-import { childrenOf, isGone, membersOf, type ProcessTree } from "#runtime/supervision/process-tree.ts";
-import { stopGame } from "#runtime/supervision/stop-game.ts";
+import { writeToPipe } from "#runtime/write-to-pipe.ts";
+import type { SeenGame } from "#supervision/decide-guessed-stop.ts";
+import { followGame } from "#supervision/follow-game.ts";
+import { childrenOf, isGone, membersOf, type ProcessTree } from "#supervision/process-tree.ts";
+import { stopGame } from "#supervision/stop-game.ts";
 import {
   exitCodeAfter,
   pollUntil,
   type StopOptions,
   type StopRequest,
   type StopVerdict,
-} from "#runtime/supervision/stop-request.ts";
-import {
-  GAME_LOST,
-  GAME_LOST_CODE,
-  GAME_LOST_GRACE_MS,
-  sightGame,
-  untilGameIsLost,
-} from "#runtime/supervision/watch-game.ts";
-import { writeToPipe } from "#runtime/write-to-pipe.ts";
+} from "#supervision/stop-request.ts";
+import { GAME_LOST, GAME_LOST_CODE, GAME_LOST_GRACE_MS, sightGame, untilGameIsLost } from "#supervision/watch-game.ts";
 import {
   gameFileOf,
   type HostProcess,

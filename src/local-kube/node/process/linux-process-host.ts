@@ -22,7 +22,7 @@ import {
   variableOfAll,
 } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
-import { withoutSharedWine } from "#runtime/supervision/wine.ts";
+import { withoutSharedWine } from "#supervision/wine.ts";
 import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
 import { untilOutputIsLogged } from "./output-reader.ts";

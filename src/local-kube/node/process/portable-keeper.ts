@@ -10,7 +10,7 @@ import { createServer } from "node:net";
 import { holdSocket, listen } from "#net/http/listen.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { exitCodeOf, killTree } from "#runtime/processes.ts";
-import { ChildGame } from "#runtime/supervision/child-game.ts";
+import { ChildGame } from "#supervision/child-game.ts";
 import { exitFileOf, keeperFileOf, type SpawnRequest } from "./process-host.ts";
 import { type KeeperRecord, logStopSteps, logToRun, readNotes } from "./run-files.ts";
 

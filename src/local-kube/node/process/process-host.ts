@@ -6,7 +6,7 @@
  */
 import type { StopTarget, StopWarning } from "#api/core/supervision.ts";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
-import type { StopRequest } from "#runtime/supervision/stop-request.ts";
+import type { StopRequest } from "#supervision/stop-request.ts";
 import type { ExecResult, Spawned, Stdio } from "./spawn.ts";
 
 export interface ProcessUser {

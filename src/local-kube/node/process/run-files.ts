@@ -3,9 +3,9 @@ import { appendFileSync, closeSync, fstatSync, openSync, readFileSync, readSync,
 import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ProcessIdentity } from "#runtime/proc-files.ts";
-import type { SeenGame } from "#runtime/supervision/decide-guessed-stop.ts";
-import { isGameCodeUnseen, type StopRequest, type StopVerdict } from "#runtime/supervision/stop-request.ts";
-import type { Sighting } from "#runtime/supervision/watch-game.ts";
+import type { SeenGame } from "#supervision/decide-guessed-stop.ts";
+import { isGameCodeUnseen, type StopRequest, type StopVerdict } from "#supervision/stop-request.ts";
+import type { Sighting } from "#supervision/watch-game.ts";
 import { exitFileOf, gameFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
 
 /** The content of `RUN.keeper`, which only the portable host uses. */

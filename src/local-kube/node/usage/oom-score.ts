@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
-import { procFile } from "#runtime/supervision/process-tree.ts";
+import { procFile } from "#supervision/process-tree.ts";
 
 const FIRST_TO_BE_KILLED = "1000";
 

@@ -3,7 +3,7 @@
  * Pages of mapped files are left out.
  */
 import { readFile } from "node:fs/promises";
-import { procFile } from "#runtime/supervision/process-tree.ts";
+import { procFile } from "#supervision/process-tree.ts";
 
 /** Of a field such as `RssAnon:   148 kB`, in bytes. 0 if it is missing. */
 function field(text: string, name: string): number {

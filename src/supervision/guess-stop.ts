@@ -1,6 +1,6 @@
 /** Stops a game that has no stop target, as `decide-guessed-stop.ts` plans it. `runner/guess_stop.go` takes the same steps. */
-import { ticksSinceBoot } from "../proc-files.ts";
-import { exitCodeOf } from "../processes.ts";
+import { ticksSinceBoot } from "#runtime/proc-files.ts";
+import { exitCodeOf } from "#runtime/processes.ts";
 import {
   type Delivery,
   decideDelivery,

@@ -1,6 +1,6 @@
 /** The programs of a Wine prefix share one wineserver and its services, which the first of them starts. */
 import { basename } from "node:path";
-import { commandLineOf, variableOfAll } from "../proc-files.ts";
+import { commandLineOf, variableOfAll } from "#runtime/proc-files.ts";
 import { isWindowsProgram, isWineserver } from "./decide-roles.ts";
 
 const isService = (name: string): boolean =>

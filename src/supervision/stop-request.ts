@@ -1,7 +1,7 @@
 /** A request to stop a game, and what a supervisor provides for it. */
 import { RECOVERY_SKIPPED } from "#api/core/container-exit.ts";
 import type { StopTarget, StopWarning } from "#api/core/supervision.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "#runtime/clock.ts";
 import type { SeenGame } from "./decide-guessed-stop.ts";
 import type { ProcessTree } from "./process-tree.ts";
 

@@ -1,9 +1,9 @@
 /** Logs the signals and exits of a stop. `runner/stop_log.go` writes the same lines. */
 import type { StopWarning } from "#api/core/supervision.ts";
 import { attempt } from "#api/meta/attempt.ts";
-import type { Clock } from "../clock.ts";
-import { readStat } from "../proc-files.ts";
-import { sendSignal } from "../processes.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { readStat } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
 import type { Member } from "./decide-roles.ts";
 import { isGone, type ProcessTree } from "./process-tree.ts";
 

@@ -1,5 +1,5 @@
 /** Lets launchers work after their game, in a stop without a target. `runner/outlast.go` takes the same steps. */
-import { readStat } from "../proc-files.ts";
+import { readStat } from "#runtime/proc-files.ts";
 import { hasWork, programsOf, type SeenGame } from "./decide-guessed-stop.ts";
 import { commandOf, has, idlesForever, isIdle, isInBackground, type Member, mayPrompt } from "./decide-roles.ts";
 import { loopsAfterGame } from "./decide-script.ts";

@@ -1,7 +1,7 @@
 /** The processes, signals and pipes of a Linux machine, in virtual time. `fake-proc.ts` shows them to the product. */
 import { basename } from "node:path";
-import { exitCodeOf } from "../../processes.ts";
-import { FakeClock } from "../../testing/fake-clock.ts";
+import { exitCodeOf } from "#runtime/processes.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
 
 export interface OpenFile {
   /** The target of its link in `/proc/PID/fd`. */

@@ -5,9 +5,9 @@
  */
 import fs from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
+import type { Clock } from "#runtime/clock.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { replaceMembers } from "#tests/fault-simulation/globals.ts";
-import type { Clock } from "../clock.ts";
-import { FakeClock } from "../testing/fake-clock.ts";
 import { stopGame } from "./stop-game.ts";
 import { declaredPortsIn, pollUntil, type StopOptions, type StopRequest } from "./stop-request.ts";
 import { PORT, startContainer } from "./testing/fake-container.ts";

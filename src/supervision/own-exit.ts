@@ -1,8 +1,8 @@
 /** Learns how a game below a script has exited by itself, which that script's exit code may hide. `runner/own_exit.go` does the same. */
 import { constants } from "node:os";
-import type { Clock } from "../clock.ts";
-import { listeningSockets } from "../listening-ports.ts";
-import type { ProcessIdentity } from "../proc-files.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
+import type { ProcessIdentity } from "#runtime/proc-files.ts";
 import { entryOf, type Program } from "./decide-roles.ts";
 import { type OwnExit, PAUSE_POLL_MS, pauseScript } from "./pause-script.ts";
 import { descendantsOf, type ProcessTree, programOf, runsAgain } from "./process-tree.ts";

@@ -1,6 +1,6 @@
 /** Finds out what a trap does with its signal. The game is suspended meanwhile, because only then does a signal to it show. `runner/probe.go` does the same. */
 import { constants } from "node:os";
-import { isSuspended, readStat } from "../proc-files.ts";
+import { isSuspended, readStat } from "#runtime/proc-files.ts";
 import type { Member } from "./decide-roles.ts";
 import { childrenOf, isGone, procFile } from "./process-tree.ts";
 import { REACTION_MS } from "./stop-request.ts";

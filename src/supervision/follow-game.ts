@@ -1,6 +1,6 @@
 /** Remembers which process held the game's port, so that a stop does not take a later upload for the game. `runner/follow.go` does the same. */
-import type { Clock } from "../clock.ts";
-import { ticksSinceBoot } from "../proc-files.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { ticksSinceBoot } from "#runtime/proc-files.ts";
 import { describeGames, type SeenGame } from "./decide-guessed-stop.ts";
 import { isRelay, isShell, type Member, mainAmong } from "./decide-roles.ts";
 import { isGone, listenersAmong, membersOf, type ProcessTree, programOf } from "./process-tree.ts";

@@ -4,10 +4,10 @@ import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "no
 import { constants } from "node:os";
 import { basename, isAbsolute } from "node:path";
 import { attempt } from "#api/meta/attempt.ts";
-import { listeningSockets } from "../listening-ports.ts";
-import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
-import { isRunning } from "../processes.ts";
-import { holdsAny } from "../socket-owner.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
+import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
+import { isRunning } from "#runtime/processes.ts";
+import { holdsAny } from "#runtime/socket-owner.ts";
 import { isShell, type Member, type Program, type Snapshot } from "./decide-roles.ts";
 import { withoutSharedWine } from "./wine.ts";
 

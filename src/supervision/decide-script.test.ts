@@ -6,7 +6,7 @@ import { hasStepsAfter, loopsAfterGame, recoversFrom } from "./decide-script.ts"
 
 /** `game` is the command line of the running game. A script that begins with a flag has the arguments of `sh -c`. */
 const CASES: { script: string; game?: string; facts: string }[] = JSON.parse(
-  readFileSync(new URL("../../../runner/testdata/scripts.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../../runner/testdata/scripts.json", import.meta.url), "utf8"),
 );
 
 test.for(CASES)("$script", ({ script, game = "game", facts }) => {

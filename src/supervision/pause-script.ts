@@ -5,9 +5,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
-import type { Clock } from "../clock.ts";
-import { isSuspended, type ProcessIdentity, readStat } from "../proc-files.ts";
-import { sendSignal } from "../processes.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { isSuspended, type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
 import { isInit, isShell } from "./decide-roles.ts";
 import { childrenOf, isGone, procFile, programOf } from "./process-tree.ts";
 import { pollUntil, REACTION_MS } from "./stop-request.ts";

@@ -1,8 +1,8 @@
 /** A game that is a child of this process, as in the wrapper, `stadion dev` and the portable keeper. */
 import type { ChildProcess } from "node:child_process";
 import type { StopWarning } from "#api/core/supervision.ts";
-import { processesWith, readStat } from "../proc-files.ts";
-import { exitCodeOf, sendSignal } from "../processes.ts";
+import { processesWith, readStat } from "#runtime/proc-files.ts";
+import { exitCodeOf, sendSignal } from "#runtime/processes.ts";
 import type { SeenGame } from "./decide-guessed-stop.ts";
 import { entryOf } from "./decide-roles.ts";
 import { followGame } from "./follow-game.ts";

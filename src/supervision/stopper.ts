@@ -1,7 +1,7 @@
 /** The actions that all ways of stopping a game share. `runner/stopper.go` has the same ones. */
 import { failedStop } from "#api/core/container-exit.ts";
-import { isSuspended, readStat } from "../proc-files.ts";
-import { sendSignal } from "../processes.ts";
+import { isSuspended, readStat } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
 import { ancestorsOf, endsAtTerm, entryOf, isShell, type Member, type Program, type Snapshot } from "./decide-roles.ts";
 import { hasStepsAfter } from "./decide-script.ts";
 import { isGone, takeSnapshot } from "./process-tree.ts";

@@ -1,7 +1,7 @@
 /** Keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher. `runner/output.go` has the same rules. */
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { attempt } from "#api/meta/attempt.ts";
-import type { Clock } from "../clock.ts";
+import type { Clock } from "#runtime/clock.ts";
 import { type Member, reads } from "./decide-roles.ts";
 import { filesOf, isGone } from "./process-tree.ts";
 

@@ -28,7 +28,7 @@ interface Case {
   readonly plan: readonly string[];
 }
 
-const CASES: Case[] = JSON.parse(readFileSync(new URL("../../../runner/testdata/plans.json", import.meta.url), "utf8"));
+const CASES: Case[] = JSON.parse(readFileSync(new URL("../../runner/testdata/plans.json", import.meta.url), "utf8"));
 
 function restore({ command, catches, ignores, awaits, files = {}, ...rest }: RecordedProcess, at: number) {
   const [name = "", ...args] = command.split(" ");

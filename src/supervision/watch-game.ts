@@ -1,8 +1,8 @@
 /** Notices that a game has exited below a script that lives on. `runner/watch.go` has the same rules. */
-import type { Clock } from "../clock.ts";
-import { listeningSockets } from "../listening-ports.ts";
-import { type ProcessIdentity, ticksSinceBoot } from "../proc-files.ts";
-import { holdsAny } from "../socket-owner.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
+import { type ProcessIdentity, ticksSinceBoot } from "#runtime/proc-files.ts";
+import { holdsAny } from "#runtime/socket-owner.ts";
 import {
   ancestorsOf,
   idlesForever,

@@ -3,7 +3,7 @@
  * simple redirections and the built-in commands below.
  */
 import { basename } from "node:path";
-import { exitCodeOf } from "../../processes.ts";
+import { exitCodeOf } from "#runtime/processes.ts";
 import type { FakeProcess, Program } from "./fake-machine.ts";
 
 /** Scripts and programs by name. */
