@@ -4,7 +4,7 @@ import type { GameServerSetOptions } from "#controllers/gameserverset/options.ts
 import { createControllerInformers } from "#controllers/informers.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
-import { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import { EndingTracker } from "#end-tracking/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";

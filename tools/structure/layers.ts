@@ -23,13 +23,14 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   net: ["api", "proto", "runtime"],
   supervision: ["api", "runtime"],
   kube: ["api", "rules", "runtime", "net"],
+  "end-tracking": ["api", "rules", "runtime", "kube"],
   plugins: ["api", "runtime", "kube"],
   "local-kube/store": ["api/meta", "api/core", "runtime", "proto"],
   "local-kube/apiserver": ["api/meta", "api/core", "runtime", "net", "proto", "local-kube/store"],
   "local-kube/scheduler": ["api/meta", "api/core", "runtime", "kube"],
   "local-kube/node": ["api/meta", "api/core", "runtime", "net", "supervision", "kube"],
   "local-kube/gc": ["api/meta", "api/core", "runtime", "kube"],
-  controllers: ["api", "rules", "runtime", "net", "kube", "plugins"],
+  controllers: ["api", "rules", "runtime", "net", "kube", "end-tracking", "plugins"],
   allocation: ["api", "rules", "runtime", "net", "proto", "kube", "plugins"],
   sdkserver: ["api", "rules", "runtime", "net", "proto", "kube"],
   extensions: ["api", "rules", "runtime", "net", "kube", "allocation"],
@@ -39,7 +40,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   hooks: ["api", "rules", "runtime", "net", "kube", "check"],
   operations: ["api", "rules", "runtime", "net", "kube"],
   replay: ["api", "rules", "runtime", "controllers"],
-  manager: ["api", "rules", "runtime", "kube", "plugins", "controllers"],
+  manager: ["api", "rules", "runtime", "kube", "end-tracking", "plugins", "controllers"],
   local: [
     "api",
     "rules",
@@ -55,7 +56,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "manager",
     "operations",
   ],
-  diagnosis: ["api", "rules", "runtime", "kube", "operations", "local", "wrapper"],
+  diagnosis: ["api", "rules", "runtime", "kube", "end-tracking", "operations", "local", "wrapper"],
   dashboard: ["api", "rules", "operations", "diagnosis", "runtime", "net", "kube"],
   cli: [
     "api",
@@ -139,7 +140,7 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
   },
   {
     from: /^(cli|dashboard)\//,
-    to: /^(rules\/endings\/(classify|match-outcome|stop-result)|rules\/match\/(end-cause|decide-check)|rules\/fleet\/diagnose)\.ts$|^kube\/caches\/endings\//,
+    to: /^(rules\/endings\/(classify|match-outcome|stop-result)|rules\/match\/(end-cause|decide-check)|rules\/fleet\/diagnose)\.ts$/,
     why: "classifies ends or diagnoses fleets. Ask diagnosis/, so that every command and page says the same",
   },
   {

@@ -73,7 +73,7 @@ describe("import directions", () => {
     ["allocation/matches/clusters/a.ts", 'import "../steps/await-load.ts";', "may not be imported by matches/clusters"],
     ["cli/a.ts", 'import "#rules/endings/classify.ts";', "Ask diagnosis/"],
     ["cli/why/a.ts", 'import "#rules/fleet/diagnose.ts";', "Ask diagnosis/"],
-    ["dashboard/a.ts", 'import "#kube/caches/endings/tracker.ts";', "Ask diagnosis/"],
+    ["dashboard/a.ts", 'import "#end-tracking/tracker.ts";', "dashboard may not import this module"],
     ["elsewhere/a.ts", "export {};", "is not in any module of tools/structure/layers.ts"],
   ])("%s may not contain %s", (path, text, why) => {
     expect(violations(path, text)).toEqual([expect.stringContaining(why)]);

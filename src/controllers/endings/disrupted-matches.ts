@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { EndingTracker, ServerEnd } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker, ServerEnd } from "#end-tracking/tracker.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { disruptionOf } from "#rules/match/end-cause.ts";
 import { DISRUPTED_MATCH_ANNOTATION } from "#rules/match/keys.ts";

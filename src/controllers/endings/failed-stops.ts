@@ -2,7 +2,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { STOP_WARNINGS, TEST_RUN_KILLED } from "#api/core/supervision.ts";
 import { failedStopText } from "#api/endings/end-reason.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import type { EndedServer } from "#kube/caches/endings/tracker.ts";
+import type { EndedServer } from "#end-tracking/tracker.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";

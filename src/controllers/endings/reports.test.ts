@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { END_REASONS } from "#api/endings/end-reason.ts";
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
-import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
+import { type EndedServer, EndingTracker } from "#end-tracking/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { FAILED_STOP } from "#rules/gameserver/reuse.ts";

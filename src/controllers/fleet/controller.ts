@@ -5,7 +5,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid, isRejected } from "#api/meta/status.ts";
-import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker } from "#end-tracking/tracker.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";

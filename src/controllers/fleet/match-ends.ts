@@ -1,6 +1,6 @@
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import type { EndingTracker, ServerEnd } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker, ServerEnd } from "#end-tracking/tracker.ts";
 import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { LaunchBlame } from "./launch-blame.ts";

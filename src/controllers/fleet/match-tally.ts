@@ -1,6 +1,6 @@
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker } from "#end-tracking/tracker.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ControllerInformers } from "../informers.ts";
 import { countsAs, type EndedMatches } from "./decide-matches.ts";

@@ -6,7 +6,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import type { Node } from "#api/core/node.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import type { ServerEnd } from "#kube/caches/endings/tracker.ts";
+import type { ServerEnd } from "#end-tracking/tracker.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { buildFleet, buildGameServer, buildSet, IN_SET } from "../testing/fixtures.ts";

@@ -2,7 +2,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
-import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker } from "#end-tracking/tracker.ts";
 import type { MatchEnd } from "#rules/endings/classify.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";

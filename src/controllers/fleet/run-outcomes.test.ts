@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
-import type { EndedServer, ServerEnd } from "#kube/caches/endings/tracker.ts";
+import type { EndedServer, ServerEnd } from "#end-tracking/tracker.ts";
 import type { MatchEnd } from "#rules/endings/classify.ts";
 import { annotate } from "#rules/match/edit.ts";
 import { LOADED_ANNOTATION, PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";

@@ -1,6 +1,6 @@
 import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 import { END_REASONS, isFailedMatch, STOP_FAILURES } from "#api/endings/end-reason.ts";
-import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { EndingTracker } from "#end-tracking/tracker.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type FleetSeries, NO_FLEET } from "./fleet-series.ts";
 

@@ -5,7 +5,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { isFailure, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
-import { type EndedServer, EndingTracker, type EndingTrackerOptions } from "#kube/caches/endings/tracker.ts";
+import { type EndedServer, EndingTracker, type EndingTrackerOptions } from "#end-tracking/tracker.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { isEndReason } from "#rules/endings/match-outcome.ts";

@@ -15,7 +15,7 @@ import { ClusterCache } from "#dashboard/cluster-cache.ts";
 import { endedServer } from "#dashboard/endings.ts";
 import { History, SAMPLE_MS } from "#dashboard/history.ts";
 import { MAX_ENDED } from "#diagnosis/ends/observed-matches.ts";
-import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
+import { type EndedServer, EndingTracker } from "#end-tracking/tracker.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { silentLogger } from "#runtime/logger.ts";

@@ -11,7 +11,7 @@ import * as stops from "#controllers/endings/failed-stops.ts";
 import * as keeper from "#controllers/endings/record-keeper.ts";
 import * as wasm from "#controllers/fleetautoscaler/wasm-plugin.ts";
 import * as webhook from "#controllers/fleetautoscaler/webhook.ts";
-import * as ending from "#kube/caches/endings/describe-ending.ts";
+import * as ending from "#end-tracking/describe-ending.ts";
 import * as budget from "#kube/runtime/event-budget.ts";
 import * as recorder from "#kube/runtime/event-recorder.ts";
 import * as series from "#kube/runtime/event-series.ts";

@@ -9,6 +9,7 @@ import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { timeText } from "#api/meta/time.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
 import {
   classifyEnding,
   hasEnded,
@@ -30,7 +31,6 @@ import { resetAsShutdown } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import type { Informer } from "../../runtime/informer.ts";
 import { describeEnding, describeExit, type EndingSnapshot, endingMessage, outputOf } from "./describe-ending.ts";
 import { RecentMatches } from "./recent-matches.ts";
 import { StateTimer, type Timing } from "./state-timer.ts";
