@@ -12,7 +12,7 @@ import { textProblem, valueProblem } from "#rules/gameserver/parameter-values.ts
 import { launchWarnings, playersCommandProblem } from "#rules/pod/validate-launch.ts";
 import { addWrapperOptions, PLAYERS_COUNTER, type WrapperOptions, wrapperFlags } from "#wrapper/options.ts";
 import { labelName, notEmpty, readableBy, wholeNumber } from "./arguments.ts";
-import { addVariable, PER_SERVER, type Variable } from "./run-environment.ts";
+import { addVariable, PER_SERVER, type Variable } from "./run/environment.ts";
 
 export type ParameterValues = Readonly<Record<string, string>>;
 

@@ -9,7 +9,7 @@ import { shellWord } from "#operations/hints.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { labelName, port, readableBy } from "../arguments.ts";
 import { matchLog } from "../match/match-log.ts";
-import { forgetRunImages } from "../run-images.ts";
+import { forgetRunImages } from "../run/images.ts";
 import type { Session } from "../session.ts";
 
 interface DashboardFlags {

@@ -11,7 +11,7 @@ import { durationMs, references } from "../arguments.ts";
 import { reportLeftAutoscalers } from "../delete/left-behind.ts";
 import { confirmDeletion, finishMatches } from "../delete/protect-matches.ts";
 import { oneByOne } from "../one-by-one.ts";
-import { forgetRunImages } from "../run-images.ts";
+import { forgetRunImages } from "../run/images.ts";
 import type { Session } from "../session.ts";
 
 interface DeleteOptions {

@@ -8,7 +8,7 @@ import { shellWord, stadionAt } from "#operations/hints.ts";
 import { changeImages, loadImages } from "#operations/images.ts";
 import { imageName, readableBy } from "../arguments.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
-import { imagesInUse } from "../run-images.ts";
+import { imagesInUse } from "../run/images.ts";
 import type { Session } from "../session.ts";
 
 /** `images add|list|remove`: maps image names to commands on this machine. */

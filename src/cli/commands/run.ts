@@ -5,10 +5,10 @@ import { wrapperFlags } from "#wrapper/options.ts";
 import { durationMs } from "../arguments.ts";
 import { copiedCommand, resolveInCopy } from "../copied-build.ts";
 import { addGameOptions, launchFor, memoryWarnings, parameterWarnings, programName } from "../game-options.ts";
-import type { RunOptions } from "../run-options.ts";
-import { releaseGame } from "../run-release.ts";
-import { printStarted } from "../run-report.ts";
-import { awaitRelease } from "../run-wait.ts";
+import type { RunOptions } from "../run/options.ts";
+import { releaseGame } from "../run/release.ts";
+import { printStarted } from "../run/report.ts";
+import { awaitRelease } from "../run/wait.ts";
 import type { Session } from "../session.ts";
 
 /** `run`: creates or updates a fleet that runs a local program. */

@@ -9,12 +9,12 @@ import { StadionError } from "#operations/errors.ts";
 import { StartsFailError, waitForFleet } from "#operations/fleet-wait/wait-for-fleet.ts";
 import { hasGivenUp, rolloutState } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { retryAdvice } from "./one-world.ts";
-import { oneLine } from "./output.ts";
-import { failedReleaseAdvice, unmetCondition } from "./run-advice.ts";
-import type { RunPlan } from "./run-options.ts";
-import { type Placed, restartTime } from "./run-release.ts";
-import type { Session } from "./session.ts";
+import { retryAdvice } from "../one-world.ts";
+import { oneLine } from "../output.ts";
+import type { Session } from "../session.ts";
+import { failedReleaseAdvice, unmetCondition } from "./advice.ts";
+import type { RunPlan } from "./options.ts";
+import { type Placed, restartTime } from "./release.ts";
 
 /** How long `run` watches a rollout that only has to be verified. The whole probation would slow down every rebuild. */
 const VERIFY_MS = 5000;

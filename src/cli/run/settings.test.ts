@@ -9,7 +9,7 @@ import { listRevisions } from "#operations/rollout.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { useEmptyFolder } from "#tests/cli-harness/empty-folder.ts";
 import { recordRevision } from "#tests/cli-harness/rollouts.ts";
-import { RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
+import { RUN_SETTINGS_ANNOTATION } from "./settings.ts";
 
 useEmptyFolder();
 

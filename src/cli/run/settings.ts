@@ -12,7 +12,7 @@ import {
   REQUEST_ANNOTATION,
   type Revision,
 } from "#rules/fleet/rollout.ts";
-import { RUN_TIME_ANNOTATION } from "./run-in-place.ts";
+import { RUN_TIME_ANNOTATION } from "./in-place.ts";
 
 /** On a Fleet: a digest of each setting that `run` wrote, for as long as the fleet or one of its revisions has it. */
 export const RUN_SETTINGS_ANNOTATION = "stadion.dev/run-settings";

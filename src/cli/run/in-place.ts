@@ -12,8 +12,8 @@ import { StadionError } from "#operations/errors.ts";
 import { listRevisions, restartRollout } from "#operations/rollout.ts";
 import { digestOf, REPLACED_FILES_ANNOTATION } from "#rules/fleet/restarts.ts";
 import { causeAnnotations, pendingRequest, revisionWith } from "#rules/fleet/rollout.ts";
-import type { GameOptions } from "./game-options.ts";
-import type { Session } from "./session.ts";
+import type { GameOptions } from "../game-options.ts";
+import type { Session } from "../session.ts";
 
 type Template = Fleet["spec"]["template"];
 

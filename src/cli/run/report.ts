@@ -4,10 +4,10 @@ import { printGameWarnings } from "#diagnosis/explain/warnings.ts";
 import { checkAddresses, pidOf } from "#diagnosis/host/game-ports.ts";
 import type { Client } from "#kube/client.ts";
 import { SERVER_IN_USE } from "#rules/fleet/rollout.ts";
-import { textTable } from "./output.ts";
-import type { RunPlan } from "./run-options.ts";
-import type { Started } from "./run-wait.ts";
-import type { Session } from "./session.ts";
+import { textTable } from "../output.ts";
+import type { Session } from "../session.ts";
+import type { RunPlan } from "./options.ts";
+import type { Started } from "./wait.ts";
 
 /** Prints the servers that `run` has started, and what to do next. */
 export async function printStarted(

@@ -2,8 +2,8 @@
 import { defaultStrategy } from "#api/agones/defaults.ts";
 import type { FleetStrategy } from "#api/agones/fleet/fleet.ts";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
-import { CONTAINER_PORT, countersFor, MAX_MATCHES, memorySettings } from "./game-options.ts";
-import type { RunOptions } from "./run-options.ts";
+import { CONTAINER_PORT, countersFor, MAX_MATCHES, memorySettings } from "../game-options.ts";
+import type { RunOptions } from "./options.ts";
 
 /** An update gets no defaults for part of a strategy, so this states all of it. */
 export function strategyFor({ strategy }: RunOptions, stored: FleetStrategy | undefined): FleetStrategy | undefined {

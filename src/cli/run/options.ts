@@ -1,6 +1,6 @@
 import type { Launch } from "#api/agones/gameserver/launch.ts";
-import type { copiedCommand } from "./copied-build.ts";
-import type { GameOptions } from "./game-options.ts";
+import type { copiedCommand } from "../copied-build.ts";
+import type { GameOptions } from "../game-options.ts";
 
 export interface RunOptions extends GameOptions {
   readonly namespace: string;

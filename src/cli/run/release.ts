@@ -29,9 +29,10 @@ import { RESTARTED_AT_ANNOTATION } from "#rules/fleet/restarts.ts";
 import { wrapperFlagValues } from "#rules/pod/wrapper.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
-import { requireCopyingAgent } from "./copied-build.ts";
-import { oneLine } from "./output.ts";
-import { chooseRunImage, forgetRunImages, isRunImage, requireSameGame } from "./run-images.ts";
+import { requireCopyingAgent } from "../copied-build.ts";
+import { oneLine } from "../output.ts";
+import type { Session } from "../session.ts";
+import { chooseRunImage, forgetRunImages, isRunImage, requireSameGame } from "./images.ts";
 import {
   type FolderRelease,
   noFallbackWarnings,
@@ -39,11 +40,10 @@ import {
   replacedFilesAnnotation,
   requireChoice,
   runTimeAnnotation,
-} from "./run-in-place.ts";
-import { manifest, strategyFor } from "./run-manifest.ts";
-import type { RunOptions, RunPlan } from "./run-options.ts";
-import { decideRunSettings, RUN_SETTINGS_ANNOTATION } from "./run-settings.ts";
-import type { Session } from "./session.ts";
+} from "./in-place.ts";
+import { manifest, strategyFor } from "./manifest.ts";
+import type { RunOptions, RunPlan } from "./options.ts";
+import { decideRunSettings, RUN_SETTINGS_ANNOTATION } from "./settings.ts";
 
 export interface Placed {
   readonly image: string;
