@@ -13,7 +13,7 @@ import { valuesSchema } from "./values-schema.ts";
 const DEPLOY = join(import.meta.dirname, "..", "..", "deploy");
 export const CHART = join(DEPLOY, "helm", "stadion");
 export const MANIFESTS = join(DEPLOY, "manifests");
-const VALUES_FOR_CLI = join(DEPLOY, "..", "src", "operations", "chart-values", "chart.generated.json");
+const VALUES_FOR_CLI = join(DEPLOY, "..", "src", "cli", "migrate", "chart-values", "chart.generated.json");
 
 export function chartFiles(): ReadonlyMap<string, string> {
   const gates = featureGates();

@@ -1,6 +1,6 @@
 /**
  * How the chart treats a values file that was written for Agones, whose chart ignores the keys that it does not know.
- * The result is data for templates/_values.tpl and for src/operations/chart-values.
+ * The result is data for templates/_values.tpl and for src/cli/migrate/chart-values.
  */
 import { IGNORED_GATES } from "#api/agones/feature-gates.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";

@@ -1,7 +1,7 @@
 /** The checks of chart values: what the chart says about them, images, and resource limits. */
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import { quantityOf } from "#api/meta/quantity.ts";
-import { checkChartValues } from "#operations/chart-values/check.ts";
+import { checkChartValues } from "./chart-values/check.ts";
 import { blocker, type CheckName, type Finding, warning } from "./finding.ts";
 import { settingAt } from "./helm-values.ts";
 import { containerOf, controllerVariable, type Snapshot } from "./snapshot.ts";

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import chart from "#operations/chart-values/chart.generated.json" with { type: "json" };
 import { StadionError } from "#operations/errors.ts";
+import chart from "./chart-values/chart.generated.json" with { type: "json" };
 /** From Helm's `genSelfSignedCert`, `genCA` and `genSignedCert`, with the empty names that Agones' chart gives them. */
 import generated from "./testing/helm-certificates.json" with { type: "json" };
 import { type Cluster, check, deployment, image, named, release, SYSTEM } from "./testing/installation.ts";

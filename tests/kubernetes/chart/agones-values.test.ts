@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { checkChartValues } from "#operations/chart-values/check.ts";
+import { checkChartValues } from "#cli/migrate/chart-values/check.ts";
 import { render, template } from "./render.ts";
 
 /** Values that the Agones chart accepts, the keys that get a warning, and settings that must render the same objects. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { JsonObject } from "#api/meta/json.ts";
-import { checkChartValues } from "#operations/chart-values/check.ts";
+import { checkChartValues } from "#cli/migrate/chart-values/check.ts";
 import { SAMPLED_RELEASES, unpackSample } from "#tests/system/stored-data/samples.ts";
 import { CHART } from "../../../tools/chart/files.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";

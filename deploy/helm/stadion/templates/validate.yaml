@@ -1,6 +1,6 @@
 {{- /*
 Rules that values.schema.json cannot express. Helm renders files in reverse alphabetical order, so these come first.
-src/operations/chart-values applies the same rules without Helm, and a test compares the two.
+src/cli/migrate/chart-values applies the same rules without Helm, and a test compares the two.
 */}}
 {{- if not .Values.stadion }}
   {{- fail "stadion: the chart's default values are missing. When switching from Agones, pass your values with -f, not --reuse-values" }}
