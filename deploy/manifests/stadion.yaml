@@ -202,6 +202,108 @@ rules:
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [get]}
   - {apiGroups: [stadion.dev], resources: [matchhistories], verbs: [list]}
 ---
+# Source: stadion/templates/team-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: "stadion-viewer"
+  labels:
+    app: agones
+    chart: stadion-0.13.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [events, pods], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  - {apiGroups: [apps], resources: [controllerrevisions], verbs: [get, list, watch]}
+  - {apiGroups: [metrics.k8s.io], resources: [pods], verbs: [get, list]}
+  - {apiGroups: [agones.dev], resources: [fleets, gameservers, gameserversets], verbs: [get, list, watch]}
+  - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [get, list, watch]}
+  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [get, list, watch]}
+  - apiGroups: [stadion.dev]
+    resources: [allocationdemands, clusterhealthreports, gameserverrecords, matchhistories]
+    verbs: [get, list, watch]
+  # These calls change nothing.
+  - apiGroups: [allocation.agones.dev]
+    resources: [gameserverallocations/checkmatches, gameserverallocations/getmatch, gameserverallocations/listmatches]
+    verbs: [create]
+---
+# Source: stadion/templates/team-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: "stadion-releaser"
+  labels:
+    app: agones
+    chart: stadion-0.13.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [events, pods], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  - {apiGroups: [apps], resources: [controllerrevisions], verbs: [get, list, watch]}
+  - {apiGroups: [metrics.k8s.io], resources: [pods], verbs: [get, list]}
+  - {apiGroups: [agones.dev], resources: [fleets, gameservers, gameserversets], verbs: [get, list, watch]}
+  - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [get, list, watch]}
+  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [get, list, watch]}
+  - apiGroups: [stadion.dev]
+    resources: [allocationdemands, clusterhealthreports, gameserverrecords, matchhistories]
+    verbs: [get, list, watch]
+  # These calls change nothing.
+  - apiGroups: [allocation.agones.dev]
+    resources: [gameserverallocations/checkmatches, gameserverallocations/getmatch, gameserverallocations/listmatches]
+    verbs: [create]
+  - {apiGroups: [agones.dev], resources: [fleets], verbs: [create, patch, update]}
+  - {apiGroups: [agones.dev], resources: [fleets/scale], verbs: [get, patch, update]}
+  - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [create, patch, update]}
+---
+# Source: stadion/templates/team-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: "stadion-operator"
+  labels:
+    app: agones
+    chart: stadion-0.13.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [events, pods], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+  - {apiGroups: [apps], resources: [controllerrevisions], verbs: [get, list, watch]}
+  - {apiGroups: [metrics.k8s.io], resources: [pods], verbs: [get, list]}
+  - {apiGroups: [agones.dev], resources: [fleets, gameservers, gameserversets], verbs: [get, list, watch]}
+  - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [get, list, watch]}
+  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [get, list, watch]}
+  - apiGroups: [stadion.dev]
+    resources: [allocationdemands, clusterhealthreports, gameserverrecords, matchhistories]
+    verbs: [get, list, watch]
+  # These calls change nothing.
+  - apiGroups: [allocation.agones.dev]
+    resources: [gameserverallocations/checkmatches, gameserverallocations/getmatch, gameserverallocations/listmatches]
+    verbs: [create]
+  - {apiGroups: [allocation.agones.dev], resources: [gameserverallocations, gameserverallocations/endmatch], verbs: [create]}
+---
+# Source: stadion/templates/team-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: "stadion-cluster-viewer"
+  labels:
+    app: agones
+    chart: stadion-0.13.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [namespaces, nodes], verbs: [get, list, watch]}
+  # The next rules find lost certificates. The Secret is a trust list, and has no keys.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+    resourceNames: [agones-mutation-webhook, agones-validation-webhook, zzz-agones-mutation-webhook]
+    verbs: [get]
+  - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], resourceNames: [v1.allocation.agones.dev], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [allocator-client-ca], verbs: [get]}
+---
 # Source: stadion/templates/certificates-job.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -89,7 +89,20 @@ test("KUBECONFIG is used only with --context", { tags: "main" }, async () => {
   expect((await startCommand("--context cloud get namespaces").ended).code).toBe(0);
 });
 
+test("a Pod's environment selects no cluster, and --in-cluster needs it", { tags: "main" }, async () => {
+  const { hostname, port } = new URL((await openCluster()).url);
+  const run = (command: string) => startCommand(command).ended;
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("KUBERNETES_SERVICE_HOST", hostname);
+  vi.stubEnv("KUBERNETES_SERVICE_PORT", port);
+  expect(await run("get fleets")).toMatchObject({ code: 3, err: expect.stringContaining("no cluster is running") });
+  vi.stubEnv("KUBERNETES_SERVICE_HOST", "");
+  expect(await run("--in-cluster get fleets")).toMatchObject({ code: 2, err: expect.stringContaining("in a Pod") });
+  expect(await run("--in-cluster stop")).toMatchObject({ code: 2, err: expect.stringContaining("--in-cluster") });
+});
+
 test.each([
+  ["get pods --in-cluster", 2, "--kubeconfig and --in-cluster select different clusters"],
   ["status", 1, "Stadion is not installed"],
   ["get pods --context expired", 1, "Unauthorized"],
   ["get pods --context typo", 2, 'context "typo" not found'],

@@ -1,9 +1,10 @@
-/** The Kubernetes cluster that `--kubeconfig` and `--context` select. Loaded only when one of them is given. */
+/** The Kubernetes cluster that `--kubeconfig`, `--context` or `--in-cluster` selects. Loaded only when one of them is given. */
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { createClient } from "#kube/api-client.ts";
-import { AccessError } from "#kube/config/cluster-access.ts";
+import { AccessError, type ClusterAccess } from "#kube/config/cluster-access.ts";
 import { execCredentials } from "#kube/config/exec-credentials.ts";
+import { inClusterAccess } from "#kube/config/in-cluster.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { SilenceError } from "#kube/transport/connection-pool.ts";
 import { type Transport, TransportError } from "#kube/transport/transport.ts";
@@ -17,14 +18,15 @@ import { proxyAgents, proxyFor } from "./kubernetes-proxy.ts";
 export interface ClusterFlags {
   readonly kubeconfig?: string;
   readonly context?: string;
+  readonly inCluster?: boolean;
 }
 
 export interface KubernetesCluster {
   /** The API server's URL. */
   readonly server: string;
-  /** The context's name. */
+  /** The context's name. A Pod does not know its cluster's. */
   readonly name: string;
-  /** The context's namespace. */
+  /** The namespace of the context, or of the Pod. */
   readonly namespace: string;
   /** How a command for this cluster starts, for hints. */
   readonly commandPrefix: string;
@@ -35,30 +37,24 @@ export interface KubernetesCluster {
 /** Errors that can occur after a request has been sent. */
 const BROKEN_CONNECTION: ReadonlySet<string | undefined> = new Set(["ECONNRESET", "EPIPE", "ETIMEDOUT"]);
 
-/** Reads the kubeconfig, found as kubectl finds it, and obtains credentials. Rejects with `StadionError`. */
-export async function loadKubernetesCluster(
-  { kubeconfig, context }: ClusterFlags,
-  signal: AbortSignal,
-): Promise<KubernetesCluster> {
-  const files = kubeconfig ?? (process.env.KUBECONFIG || join(homedir(), ".kube", "config"));
-  const access = await kubeconfigAccess(files, {
-    context,
-    clock: systemClock,
-    exec: (plugin, clock) => execCredentials(plugin, clock, signal),
-  }).catch((cause: unknown) => {
+/** Reads the kubeconfig, found as kubectl finds it, or the Pod's service account. Rejects with `StadionError`. */
+export async function loadKubernetesCluster(given: ClusterFlags, signal: AbortSignal): Promise<KubernetesCluster> {
+  const { kubeconfig, context, inCluster } = given;
+  const access = await readAccess(given, signal).catch((cause: unknown) => {
     throw cause instanceof AccessError ? new StadionError("Usage", cause.message, { cause }) : cause;
   });
-  const proxy = proxyFor(access.server, process.env);
+  // A Pod's proxy leads out of the cluster, and cannot reach the API server's Service.
+  const proxy = inCluster ? undefined : proxyFor(access.server, process.env);
   const newAgent = proxy && (await proxyAgents(proxy, access.authority));
   const flags = Object.entries({ kubeconfig, context }).flatMap(([flag, value]) =>
     value ? [`--${flag}`, shellWord(value)] : [],
   );
   return {
     server: access.server,
-    name: access.context ?? new URL(access.server).host,
+    name: inCluster ? "Kubernetes" : (access.context ?? new URL(access.server).host),
     namespace: access.namespace,
-    commandPrefix: `${programName()} ${flags.join(" ")}`,
-    kubectlPrefix: `kubectl ${flags.join(" ")}`,
+    commandPrefix: `${programName()} ${inCluster ? "--in-cluster" : flags.join(" ")}`,
+    kubectlPrefix: ["kubectl", ...flags].join(" "),
     connect: () => {
       const https = httpsTransport(access, { newAgent });
       const transport: Transport = {
@@ -71,6 +67,16 @@ export async function loadKubernetesCluster(
       return { transport, client: createClient(transport), close: https.close };
     },
   };
+}
+
+function readAccess({ kubeconfig, context, inCluster }: ClusterFlags, signal: AbortSignal): Promise<ClusterAccess> {
+  if (inCluster) return inClusterAccess({ env: process.env, clock: systemClock });
+  const files = kubeconfig ?? (process.env.KUBECONFIG || join(homedir(), ".kube", "config"));
+  return kubeconfigAccess(files, {
+    context,
+    clock: systemClock,
+    exec: (plugin, clock) => execCredentials(plugin, clock, signal),
+  });
 }
 
 function writeError(error: unknown): unknown {

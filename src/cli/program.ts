@@ -137,6 +137,7 @@ export async function createProgram(options: ProgramOptions, words: readonly str
     .option("--data-dir <folder>", "the local cluster's data folder (env: STADION_DATA_DIR)", notEmpty, defaultDataDir)
     .option("--kubeconfig <file>", "use the Kubernetes cluster in this file instead of the local one", notEmpty)
     .option("--context <name>", "use this context of --kubeconfig, KUBECONFIG or ~/.kube/config", notEmpty)
+    .option("--in-cluster", "use the Kubernetes cluster of this Pod, with its service account")
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError("(use --help for usage)")
     .configureOutput({
@@ -167,16 +168,18 @@ export async function createProgram(options: ProgramOptions, words: readonly str
 }
 
 function checkClusterFlags(program: Command, command: Command): void {
-  const flag = ["kubeconfig", "context"].find((name) => program.getOptionValue(name) !== undefined);
+  const { kubeconfig, context, inCluster } = program.opts<ClusterFlags>();
+  const fileFlag = (kubeconfig && "kubeconfig") || (context && "context");
+  const flag = inCluster ? "in-cluster" : fileFlag;
   if (!flag) return;
   if (LOCAL_COMMANDS.has(command.name()))
     throw new StadionError("Usage", `${command.name()} works only with the local cluster: remove --${flag}`);
-  if (program.getOptionValueSource("dataDir") === "cli")
-    throw new StadionError("Usage", `--data-dir and --${flag} select different clusters: specify only one`);
+  const other = program.getOptionValueSource("dataDir") === "cli" ? "data-dir" : inCluster && fileFlag;
+  if (other) throw new StadionError("Usage", `--${other} and --${flag} select different clusters: specify only one`);
 }
 
 async function selectCluster(flags: ClusterFlags, command: Command, session: Session): Promise<void> {
-  if (flags.kubeconfig === undefined && flags.context === undefined) return;
+  if (flags.kubeconfig === undefined && flags.context === undefined && !flags.inCluster) return;
   const { loadKubernetesCluster } = await import("./kubernetes-cluster.ts");
   session.kubernetes = await loadKubernetesCluster(flags, session.interrupted);
   if (command.getOptionValueSource("namespace") === "default")

@@ -49,7 +49,7 @@ export class Session {
   readonly divertSignals: DivertSignals;
   /** The user's PATH, for resolving programs. */
   readonly path: string;
-  /** Set when `--kubeconfig` or `--context` selects a cluster other than the local one. */
+  /** Set when `--kubeconfig`, `--context` or `--in-cluster` selects a cluster other than the local one. */
   kubernetes: KubernetesCluster | undefined;
   readonly #dataDir: () => string;
   readonly #agentAt: (socketPath: string) => AgentPort;

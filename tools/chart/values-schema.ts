@@ -20,7 +20,7 @@ const MAY_BE_ABSENT = [
   "clientPermissions",
 ];
 /** The same for whole sections, of which `--set` adds single keys. */
-const MAY_BE_PARTIAL = ["stadion.allocator.tokens", "stadion.flowControl", "stadion.tracing"];
+const MAY_BE_PARTIAL = ["stadion.allocator.tokens", "stadion.flowControl", "stadion.roles", "stadion.tracing"];
 
 /** Keys without a default, by the path of their parent. A parent chart sets `global` and `enabled`. */
 const OPTIONAL_VALUES: readonly (readonly [RegExp, JsonObject])[] = [
@@ -66,7 +66,8 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.matchHistoryLimit$/, { type: "integer", minimum: 0, maximum: MAX_HISTORY_LIMIT }],
   [/\.tracing\.endpoint$/, matching("^$|^https?://[^\\s/?#@]+(/[^\\s?#]*)?$")],
   [/\.logUrl$/, { ...matching(`^$|${LOG_URL_PATTERN}`), maxLength: MAX_LOG_URL_LENGTH }],
-  [/\.headersSecret$/, matching("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?)?$")],
+  [/\.notify\.format$/, { enum: ["", "slack", "discord", "json"] }],
+  [/\.(headers|url)Secret$/, matching("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?)?$")],
   [/\.unallocatedStatusCode$/, { type: "integer", minimum: 200, maximum: 599 }],
   [/\.(initialDelaySeconds|cleanupJobTTL|rateLimit|replicas)$/, { type: "integer", minimum: 0 }],
   [/\.(minAvailable|maxUnavailable)$/, { type: ["integer", "string", "null"], minimum: 0, pattern: "^[0-9]+%$" }],

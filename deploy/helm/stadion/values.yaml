@@ -57,6 +57,22 @@ stadion:
   matchHistoryLimit: 10000
   # The template for links to a game's log in your log store. See docs/reference/match-history.md.
   logUrl: ""
+  # ClusterRoles for people, bound to nobody. See docs/guides/team.md.
+  roles:
+    install: true
+    # Add stadion-viewer to Kubernetes' roles view, edit and admin.
+    aggregateToView: false
+  # Posts the failures and problems in gameservers.namespaces to a webhook. See docs/reference/notify.md.
+  notify:
+    # A Secret in the release's namespace whose key `url` has the webhook's URL. Empty: off.
+    urlSecret: ""
+    # slack, discord or json. Empty: chosen by the URL's host.
+    format: ""
+    # What the messages call this cluster.
+    clusterName: ""
+    # Such as HTTPS_PROXY.
+    env: []
+    resources: {}
   # OpenTelemetry spans of allocations and match calls. See docs/reference/tracing.md.
   tracing:
     # The URL of an OTLP/HTTP receiver, such as http://otel-collector.monitoring:4318. Empty: no tracing.

@@ -2,7 +2,7 @@ import { hostname } from "node:os";
 import { type Command, Option } from "commander";
 import { StadionError } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { labelName, readableBy } from "../arguments.ts";
+import { collected, labelName, notEmpty, readableBy } from "../arguments.ts";
 import { proxyFor } from "../kubernetes-proxy.ts";
 import { Announcer } from "../notify/announcer.ts";
 import { FollowedCluster } from "../notify/follow-cluster.ts";
@@ -18,7 +18,8 @@ const LOOK_MS = 2000;
 interface NotifyFlags {
   readonly urlFile: string;
   readonly format?: FormatName;
-  readonly namespace?: string;
+  readonly namespace?: readonly string[];
+  readonly clusterName?: string;
   readonly test?: boolean;
 }
 
@@ -33,7 +34,12 @@ export function addNotify(program: Command, session: Session): void {
         Object.keys(FORMATS),
       ),
     )
-    .option("-n, --namespace <name>", "watch only this namespace; all by default", readableBy(labelName))
+    .option(
+      "-n, --namespace <name>",
+      "watch only this namespace; repeatable; all by default",
+      (name, before?: readonly string[]) => collected(readableBy(labelName)(name), before),
+    )
+    .option("--cluster-name <name>", "what messages call the cluster; by default its context or host", notEmpty)
     .option("--test", "send one message, and exit")
     .addHelpText(
       "after",
@@ -42,9 +48,10 @@ export function addNotify(program: Command, session: Session): void {
     .action((flags: NotifyFlags) => notify(session, flags));
 }
 
-async function notify(session: Session, { urlFile, format, namespace, test }: NotifyFlags): Promise<void> {
+async function notify(session: Session, flags: NotifyFlags): Promise<void> {
+  const { urlFile, format, namespace, clusterName, test } = flags;
   const { kubernetes, terminal, interrupted } = session;
-  const [url, cluster] = [await readWebhookUrl(urlFile), kubernetes?.name ?? hostname()];
+  const [url, cluster] = [await readWebhookUrl(urlFile), clusterName ?? kubernetes?.name ?? hostname()];
   const warn = (message: string): unknown => test || session.warn(message);
   const proxy = proxyFor(url.href, process.env);
   const webhook = new Webhook({ url, format: format ?? formatFor(url), proxy, cluster, clock, warn });

@@ -10,36 +10,57 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";
 import type { Findings } from "./announcer.ts";
 
+type Found = NonNullable<Findings>;
+
 export class FollowedCluster implements AsyncDisposable {
   readonly #session: Session;
   readonly #clock: Clock;
-  /** Empty for all. */
-  readonly #namespace: string;
+  /** An empty name stands for all. */
+  readonly #namespaces: ReadonlySet<string>;
   readonly #cleanup = new AsyncDisposableStack();
-  #cache: ClusterWatch | undefined;
-  #unchecked = "";
+  #caches: ReadonlyMap<string, ClusterWatch> | undefined;
+  /** The last warning for each namespace. */
+  readonly #warnings = new Map<string, string>();
 
-  constructor(session: Session, clock: Clock, namespace = "") {
+  constructor(session: Session, clock: Clock, namespaces: readonly string[] = [""]) {
     this.#session = session;
     this.#clock = clock;
-    this.#namespace = namespace;
+    this.#namespaces = new Set(namespaces);
   }
 
-  /** Throws if the user may not watch the servers. */
+  /** Throws if the user may watch the servers of no namespace. */
   look(): Findings {
-    const [{ kubernetes, commandPrefix }, namespace] = [this.#session, this.#namespace];
-    this.#cache ??= this.#open();
-    const cache = this.#cache;
-    if (!cache?.isSettled || cache.outage) return undefined;
-    const { informer, error } = cache.servers;
-    if (!informer.synced && isForbidden(error)) throw error;
-    if (!informer.synced) return undefined;
+    this.#caches ??= this.#open();
+    const caches = [...(this.#caches ?? [])];
+    if (caches.length === 0 || caches.some(([, cache]) => !cache.isSettled || cache.outage)) return undefined;
+    // A namespace that was deleted has lost its RoleBinding, and must not silence the others.
+    const { refused = [], allowed = [] } = Object.groupBy(caches, ([, { servers }]) =>
+      !servers.informer.synced && isForbidden(servers.error) ? "refused" : "allowed",
+    );
+    if (allowed.length === 0) throw refused[0]?.[1].servers.error;
+    for (const [namespace] of refused) this.#warn(namespace, `cannot watch namespace ${namespace}: permission denied`);
+    if (allowed.some(([, { servers }]) => !servers.informer.synced)) return undefined;
+
+    const found = new Map(allowed.map(([namespace, cache]) => [namespace, this.#findingsIn(namespace, cache)]));
+    const all = [...found.values()];
+    return {
+      conditions: all.flatMap(({ conditions }) => conditions),
+      // Each namespace's watch knows the problems of the whole host.
+      resolutionOf: (condition) => (found.get(condition.namespace ?? "") ?? all[0])?.resolutionOf(condition),
+      failures: all.flatMap(({ failures }) => failures),
+    };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanup.disposeAsync();
+  }
+
+  #findingsIn(namespace: string, cache: ClusterWatch): Found {
+    const { kubernetes, commandPrefix } = this.#session;
     const ends = cache.ends.serverEnds(namespace);
     const context = { cache, query: { namespace }, now: this.#clock.now(), isLocal: !kubernetes, commandPrefix };
     const diagnosis = diagnosisOf(context, ends);
-    const unchecked = describeUnchecked(cache.forbidden.map((what) => ({ what, why: "permission denied" })));
-    if (unchecked && unchecked !== this.#unchecked) this.#session.warn(unchecked);
-    this.#unchecked = unchecked;
+    this.#warn(namespace, describeUnchecked(cache.forbidden.map((what) => ({ what, why: "permission denied" }))));
     const conditions = conditionsIn(diagnosis, ends);
     return {
       conditions,
@@ -48,17 +69,21 @@ export class FollowedCluster implements AsyncDisposable {
     };
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#cleanup.disposeAsync();
+  #warn(namespace: string, warning: string): void {
+    if (warning && !this.#warnings.values().some((each) => each === warning)) this.#session.warn(warning);
+    this.#warnings.set(namespace, warning);
   }
 
-  #open(): ClusterWatch | undefined {
+  #open(): ReadonlyMap<string, ClusterWatch> | undefined {
     const session = this.#session;
     try {
       const { client, transport } = this.#cleanup.use(session.connect());
       const agent = session.kubernetes ? undefined : session.agent;
-      const cache = new ClusterWatch({ client, transport, agent }, this.#clock, this.#namespace || undefined);
-      return this.#cleanup.adopt(cache, () => cache.stop());
+      const watch = (namespace: string): ClusterWatch => {
+        const cache = new ClusterWatch({ client, transport, agent }, this.#clock, namespace || undefined);
+        return this.#cleanup.adopt(cache, () => cache.stop());
+      };
+      return new Map(this.#namespaces.values().map((namespace) => [namespace, watch(namespace)]));
     } catch (error) {
       if (error instanceof StadionError && error.code === "NotRunning") return undefined;
       throw error;
