@@ -108,6 +108,34 @@ test("a hidden exit code is stored during a match, and left to the run's own cod
   expect(exits).toEqual(["1,198", undefined]);
 });
 
+test("a hidden exit code is kept in every run, although the script exits with 0", async () => {
+  const server = await inMatch();
+  for (const run of [1, 2, 3]) {
+    await server.report({ run, codeUnseen: true });
+    await server.until(server.runs.session.shutdown());
+    expect(await server.report({ run, exitCode: 0 })).toBe("start");
+    await server.ready();
+    expect(server.stored.metadata.annotations?.[RUN_EXIT_ANNOTATION]).toBe(`${run},198`);
+    server.allocate();
+  }
+});
+
+test("a run's exit is stored while the next run loads for long, and costs no write if that is quick", async () => {
+  const writesAfter = async (loadMs: number) => {
+    const server = await inMatch();
+    server.endMatch();
+    await server.report({ run: 1, exitCode: 0 });
+    const before = server.api.effects.length;
+    await server.pass(loadMs);
+    const whileLoading = server.stored.metadata.annotations?.[RUN_EXIT_ANNOTATION];
+    await server.ready();
+    await server.pass(5000);
+    return [whileLoading, server.api.effects.length - before, server.stored.status?.state];
+  };
+  expect(await writesAfter(500)).toEqual([undefined, 1, "Ready"]);
+  expect(await writesAfter(5000)).toEqual(["1,0", 2, "Ready"]);
+});
+
 test("orders follow the Pod's own GameServer, although the cache first showed an earlier one of its name", async () => {
   const own = gameServer({ state: "Allocated" });
   const earlier = { ...gameServer({ state: "Shutdown" }), metadata: { ...own.metadata, uid: "earlier" } };

@@ -50,6 +50,8 @@ const SETTLE_MS = 2000;
 /** How long to wait for a process's streams to close after its exit. */
 const STREAM_CLOSE_MS = 250;
 const STREAM_POLL_MS = 2;
+/** How long a run's exit waits for the next run's first write, which carries it. */
+const EXIT_DELAY_MS = 2000;
 /** The most stop steps that one run can log. A game can send them too, and must not flood a shared log. */
 const MAX_STOP_STEPS = 50;
 
@@ -75,6 +77,7 @@ export class GameRuns {
   /** Allows one reconnect at a time, because two would bind the same ports. */
   readonly #reconnects = new Semaphore(1);
   #healthTimers: (() => void)[] = [];
+  #cancelExitWrite: (() => void) | undefined;
   /** Callbacks that wake the reports in `#waitForChange`. */
   readonly #waitingReports = new Set<() => void>();
 
@@ -124,6 +127,7 @@ export class GameRuns {
     this.#isStopped = true;
     await this.#preparing;
     this.#cancelHealthTimers();
+    this.#cancelExitWrite?.();
     this.#warnings.endRun();
     await Promise.all([this.#session.stop(budgetMs), this.#exits.settle(budgetMs)]);
     this.#closed.abort();
@@ -318,6 +322,16 @@ export class GameRuns {
       succeeded = false;
     }
     this.#enter(decideRun(this.#state, { type: "Prepared", succeeded }, this.#facts).state);
+    this.#cancelExitWrite?.();
+    this.#cancelExitWrite = this.#options.clock.after(EXIT_DELAY_MS, () => this.#storeLastExit());
+  }
+
+  /** Stores the last run's exit while the next run loads, because a backend may be waiting for that stop. */
+  #storeLastExit(): void {
+    const server = this.#stored.current;
+    if (server?.status?.state !== "Scheduled") return;
+    const marked = this.#exits.addTo(server);
+    if (marked !== server) void this.#write(server, marked);
   }
 
   /** True if a health stream stays open after the game has exited, which means that another container sends pings. */

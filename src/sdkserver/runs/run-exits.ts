@@ -15,7 +15,7 @@ type Options = Pick<SessionOptions, "namespace" | "name" | "writer" | "clock" | 
 
 /**
  * Stores how a reused server's last process exited, because no Pod status shows that. The next run's first change of state
- * carries it. Only a server that ends before then needs a write of its own.
+ * carries it. Only a server that ends before then, or loads for long, needs a write of its own.
  */
 export class RunExits {
   readonly #options: Options;
