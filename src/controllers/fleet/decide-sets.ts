@@ -66,7 +66,7 @@ function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number)
  * Gives the fleet's one server to `carrier`, or else to the current set, once all other sets' servers are ending. That set then
  * waits for their games to exit (`decidePredecessors`).
  */
-function alone({ current, old }: RolloutPlan, games: Games, carrier: GameServerSet | undefined): Sizes {
+function alone({ current, old, health }: RolloutPlan, games: Games, carrier: GameServerSet | undefined): Sizes {
   const chosen = carrier ?? current;
   const others = [...old, ...(current ? [current] : [])].filter((set) => set !== chosen);
   const isEnding = (set: GameServerSet): boolean =>
@@ -74,7 +74,10 @@ function alone({ current, old }: RolloutPlan, games: Games, carrier: GameServerS
   // A game that started before another was allocated has an outdated save, so it must not stay for the next match.
   const stays = replicaCounts(chosen).spec > 0 && !others.some((set) => games.inUse.has(set));
   const size = stays || games.inUse.has(chosen) || others.every(isEnding) ? 1 : 0;
-  const sizes = old.map((set) => [set, set === chosen ? size : 0] as const);
+  // If both games run already, as after an upgrade from 0.13.0, stopping the Ready one early would protect no save.
+  const overlaps = !carrier && stays && health.available + health.availableInUse === 0;
+  const keeps = (set: GameServerSet): boolean => overlaps && set.spec.replicas === 1 && !!set.status?.readyReplicas;
+  const sizes = old.map((set) => [set, set === chosen ? size : Number(keeps(set))] as const);
   return { current: carrier ? 0 : size, old: new Map(sizes.filter(([set, wanted]) => set.spec.replicas !== wanted)) };
 }
 

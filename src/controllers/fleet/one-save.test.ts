@@ -187,10 +187,10 @@ describe("a rollout that began beside the old server, as one of 0.13.0 may have"
     return { ...arena, persist };
   }
 
-  test("finishes with the server that it has started", async () => {
+  test("keeps the old server until the one that it has started is Ready", async () => {
     const { world, traffic, stateAfter, persist } = await begun("good2");
     const [starting] = traffic.hung;
-    await stateAfter(persist(), 4);
+    expect(await stateAfter(persist(), 20)).toEqual(["Progressing", "good"]);
     expect(await stateAfter(traffic.hung.clear(), 34)).toEqual(["Complete", "good2"]);
     expect((await world.servers()).map(({ metadata }) => metadata.uid)).toEqual([starting]);
   });
