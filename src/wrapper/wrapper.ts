@@ -27,6 +27,8 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   const badStop = stopCommandProblem(options.stopCommand);
   if (badStop) log(`warning: ${badStop}`);
   restoreLoaderVariables(process.env);
+  // Node.js removes signal handlers before a natural exit. The stop that Shutdown() causes would then replace the exit code.
+  process.once("beforeExit", () => process.exit());
   const sdk = new SdkReporter(log);
   const { readyOnLog, readyOnPort, protocol, drainSignal, playersCommand } = options;
   const port = readyOnPort === true ? Number(process.env.PORT) : readyOnPort;

@@ -377,6 +377,13 @@ test.each([
   expect(await wrapper.ended).toMatchObject({ code: 0, out: "up\ngot quit\n" });
 });
 
+test("keeps a finished game's exit code, whenever a stop arrives during its own exit", async () => {
+  await using wrapper = wrap(["--ready-on-log=up", ...shell("echo up; sleep 0.3")]);
+  await wrapper.prints(/exited with code 0/);
+  using _stops = setInterval(() => wrapper.signal("SIGTERM"), 1);
+  expect((await wrapper.ended).code).toBe(0);
+});
+
 test("keeps the game's last output if the log is read slowly", async () => {
   const script = '"$0" "$1" --ready-on-log=never -- seq 25000 | { read -r _; sleep 1.5; wc -l; }';
   await using pipeline = new Program("sh", ["-c", script, process.execPath, WRAP], { env });
