@@ -165,7 +165,7 @@ function conditionOf(problem: Problem, diagnosis: Diagnosis, servers: readonly S
   const [subject, name] = [{ namespace, fleet, command: why(fleet, namespace) }, fleetName(problem)];
   if (kind === "RolloutBlocked" || kind === "RolloutAborted") {
     const state = kind === "RolloutBlocked" ? "blocked" : "aborted";
-    const text = `The release of ${name} is ${state}.${severity === "error" ? " No other revision is serving." : ""}`;
+    const text = `The release of ${name} is ${state}.${severity === "error" ? " No other revision has a server at the moment." : ""}`;
     return { kind, ...subject, text, resolvedText: `The release of ${name} is no longer ${state}.` };
   }
   if (kind === "FleetEmpty" && problem.isOwnText)

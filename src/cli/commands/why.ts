@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
+import { oneLine } from "#api/meta/printable.ts";
 import { describeStoreFailure } from "#diagnosis/allocations/decide-store-failure.ts";
 import { findEnded } from "#diagnosis/ends/ended-servers.ts";
 import { RefusedMatchError } from "#diagnosis/ends/find-refusal.ts";
@@ -69,8 +70,13 @@ async function whyMatch(session: Session, options: WhyOptions): Promise<void> {
   const match = await findNamedMatch(source, options).catch((error: unknown) =>
     error instanceof RefusedMatchError ? error : Promise.reject(error),
   );
-  if (match instanceof RefusedMatchError)
-    return session.terminal.out(await formatRefusal(match.refusal, options.output, session.commandPrefix));
+  if (match instanceof RefusedMatchError) {
+    session.terminal.out(await formatRefusal(match.refusal, options.output, session.commandPrefix));
+    throw new StadionError(
+      "Refused",
+      `found no match ${oneLine(match.refusal.matchId)}, because its request was refused`,
+    );
+  }
   const log = await lastMatchOutput(session, connection, match);
   await print(session, await withRevisions(source, await explainMatch(source, match, log)), options.output);
 }

@@ -42,7 +42,7 @@ test("why explains the latest refusal of an ID, also beside an earlier match", a
     { refusals: [refusal(storedIdOf(long), 7), latest] },
   );
   const { code, out } = await run("why", "--match-id", "m");
-  expect(code).toBe(0);
+  expect(code).toBe(1);
   for (const fact of ["OVERLOADED", "5.0s", shown(5), "4bf92f35"]) expect(out).toContain(fact);
   const json = async (id: string) => JSON.parse((await run("why", "--match-id", id, "-o", "json")).out);
   expect(await json("m")).toMatchObject({ kind: "Refusal", ...latest });
