@@ -58,7 +58,10 @@ test("the process's own streams are no saves", async () => {
     "old/b": "-> /proc/self",
     "old/c": "-> /dev/stderr",
   });
-  expect([lost, warnings]).toEqual([undefined, [expect.stringContaining("at a, b, c. Whatever")]]);
+  expect([lost, warnings]).toEqual([
+    undefined,
+    [expect.stringContaining("no longer has a link out of its folder at a, b, c. ")],
+  ]);
   expect((await compare({ "proc/": "", "old/a": "-> @/proc/" })).lost).toBe("a");
 });
 
