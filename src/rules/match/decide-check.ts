@@ -5,6 +5,7 @@ import { hasEnded } from "../endings/classify.ts";
 import { type EndCause, outcomeOf } from "../endings/match-outcome.ts";
 import { type EndedMatch, isFinal, namesOf, revised, storedFacts } from "./decide-match.ts";
 import { UNKNOWN_STOP } from "./decide-stop.ts";
+import { causeOfReset, storedEnd } from "./end-time.ts";
 import { isInMatch, readMatch } from "./read.ts";
 
 /** `SERVER_UID/VERSION`, with the server's version before the allocation, or `SERVER_UID/tMILLISECONDS`. */
@@ -39,7 +40,8 @@ export function decideCheck({ matchUid, server, ended, now }: CheckSnapshot): Ch
   // Times have no order, so the server must show that it was Ready after this very allocation.
   if (startedAt && Number(startedAt) !== readMatch(server).readyAfter) return "missing";
   // A server that fails is never used again, so one that goes on has ended its match normally.
-  return earlierEnd(server, matchUid, "Completed");
+  const stored = storedEnd(server);
+  return earlierEnd(server, matchUid, stored?.matchUid === matchUid ? causeOfReset(server, stored) : "Completed");
 }
 
 /** The end of a match that the server has left behind, with its time and stop if those are still stored. */

@@ -1,7 +1,7 @@
 /** What is stored about the end of a match, for allocators. They watch no running Pods, and may miss versions of a server. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { ENDED_BY_ANNOTATION, storedEndReason } from "#api/endings/end-reason.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { parseTime } from "#api/meta/time.ts";
@@ -13,7 +13,7 @@ import { hasFailedToStop, runOf } from "../gameserver/reuse.ts";
 import { type EndedMatch, endOf, goesOn, lastMatchOf, namesOf, type Query, uidByStart } from "./decide-match.ts";
 import { type Stop, UNKNOWN_STOP } from "./decide-stop.ts";
 import { annotate } from "./edit.ts";
-import { storedEnd } from "./end-time.ts";
+import { causeOfReset, storedEnd } from "./end-time.ts";
 import { END_CAUSE_ANNOTATION, MATCH_END_ANNOTATION } from "./keys.ts";
 import { isInMatch, readMatch } from "./read.ts";
 import { transition } from "./transition.ts";
@@ -100,7 +100,7 @@ export function recordedEnd(
 function endBeforeFailedStop(server: GameServer): RecordedEnd {
   const end = storedEnd(server);
   if (end?.run !== runOf(server) - 1) return {};
-  const cause = server.metadata.annotations?.[ENDED_BY_ANNOTATION] === undefined ? "Completed" : "MatchEnded";
+  const cause = causeOfReset(server, end);
   const matchEndedAt = new Date(end.time).toISOString();
   return { matchUid: end.matchUid, matchEndReason: cause, matchEndCause: cause, matchEndedAt };
 }

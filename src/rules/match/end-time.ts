@@ -1,5 +1,7 @@
 /** Reads what the write that ended a match has stored about it. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { ENDED_BY_ANNOTATION } from "#api/endings/end-reason.ts";
+import { runOf } from "../gameserver/reuse.ts";
 import { MATCH_END_ANNOTATION } from "./keys.ts";
 
 export interface StoredEnd {
@@ -22,3 +24,9 @@ export function storedEndOf(matchUids: readonly string[], server: GameServer): S
   const end = storedEnd(server);
   return end && matchUids.includes(end.matchUid) ? end : undefined;
 }
+
+/** Why the stored end has reset its server. The server names the caller until its next match. */
+export const causeOfReset = (server: GameServer, { run }: StoredEnd): "Completed" | "MatchEnded" =>
+  run === runOf(server) - 1 && server.metadata.annotations?.[ENDED_BY_ANNOTATION] !== undefined
+    ? "MatchEnded"
+    : "Completed";

@@ -1,13 +1,12 @@
 /** The ends that one version of a server shows to a process that has not watched them. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ENDED_BY_ANNOTATION } from "#api/endings/end-reason.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { hasEnded } from "../endings/classify.ts";
 import type { EndCause } from "../endings/match-outcome.ts";
 import { runOf } from "../gameserver/reuse.ts";
 import { decideCheck, earlierEnd } from "./decide-check.ts";
 import { type EndedMatch, endOfUnseen, lastMatchOf } from "./decide-match.ts";
-import { type StoredEnd, storedEnd } from "./end-time.ts";
+import { causeOfReset, type StoredEnd, storedEnd } from "./end-time.ts";
 import { isInMatch, readMatch } from "./read.ts";
 
 /** The matches of `stadion check` are left out. */
@@ -35,9 +34,10 @@ export function shownEnds(server: GameServer, now: number): ShownEnds {
 }
 
 /** Why a match ended whose server has ended later, as when it was too slow to restart. A server that fails is never used again. */
-function causeBeforeEnd(server: GameServer, { run }: StoredEnd): EndCause {
+function causeBeforeEnd(server: GameServer, stored: StoredEnd): EndCause {
+  const { run } = stored;
   const wasReset = run !== undefined && run < runOf(server);
-  if (wasReset) return server.metadata.annotations?.[ENDED_BY_ANNOTATION] === undefined ? "Completed" : "MatchEnded";
+  if (wasReset) return causeOfReset(server, stored);
   // A Ready() that the controller has not accepted may have come from a process that was restarted after a crash.
   const wasReadyAgain = readMatch(server).readySince !== undefined || lastMatchOf(server) !== undefined;
   return run === undefined && wasReadyAgain ? "Completed" : "Unknown";

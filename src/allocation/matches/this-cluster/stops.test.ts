@@ -121,6 +121,17 @@ test("a match that ends with Ready() has no stop, and that of the next match nev
   expect(await relisting.get(first)).toMatchObject({ outcome: "Completed", stopResult: "Unknown" });
 });
 
+test.each([
+  ["MatchEnded", { type: "EndByCaller", caller: "token:backend" }],
+  ["Completed", { type: "Reset" }],
+] as const)("a restarted replica gives the cause %s while the reused server restarts", async (endCause, event) => {
+  const { allocate, replica, write, clock } = await open(REUSE);
+  const match = await allocate();
+  const watching = await replica();
+  await write(match, [{ ...event, now: clock.now() }]);
+  for (const { get } of [watching, await replica()]) expect(await get(match)).toMatchObject({ endCause });
+});
+
 test.each<[string, MatchEvent[], string]>([
   ["stores its exit", [{ type: "MarkRunExit", run: 1, exitCode: 0 }, READY], "Clean"],
   ["is of 0.11.0, and stores none", [READY], "Unknown"],
