@@ -20,7 +20,7 @@ export const SECURITY_HEADERS: Map<string, string> = new Map([
 const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 
 const newSecret = (): string => randomBytes(24).toString("base64url");
-const isEqual = (a: string, b: string): boolean =>
+export const isEqual = (a: string, b: string): boolean =>
   timingSafeEqual(hash("sha256", a, "buffer"), hash("sha256", b, "buffer"));
 
 /** Rejects DNS rebinding and requests from other origins. */
@@ -28,6 +28,11 @@ export function checkOrigin({ method, headers: { host = "", origin } }: Incoming
   if (!LOOPBACK_HOST.test(host)) throw statusError("Forbidden", "The Host header must be 127.0.0.1 or localhost");
   if (origin === undefined ? method !== "GET" : origin !== `http://${host}`)
     throw statusError("Forbidden", "The Origin header must be the dashboard's own");
+}
+
+/** Pages on other ports of a host are the same site, so their requests carry the cookie. */
+export function checkOwnPage({ headers: { "sec-fetch-site": site = "same-origin" } }: IncomingMessage): void {
+  if (site !== "same-origin") throw statusError("Forbidden", "Only the dashboard's own page may call its API");
 }
 
 export class Access {
@@ -44,9 +49,8 @@ export class Access {
   }
 
   checkSession(request: IncomingMessage): void {
-    const { cookie = "", "sec-fetch-site": site = "same-origin" } = request.headers;
-    // Pages on other ports of this host are the same site, so their requests carry the cookie.
-    if (site !== "same-origin") throw statusError("Forbidden", "Only the dashboard's own page may call its API");
+    const { cookie = "" } = request.headers;
+    checkOwnPage(request);
     if (!cookie.split("; ").some((each) => isEqual(each, this.#cookie(request))))
       throw statusError(
         "Unauthorized",

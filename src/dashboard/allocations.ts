@@ -24,7 +24,7 @@ import { withMatchId } from "#rules/allocation/request-match-id.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
 import type { Allocation, DryRun } from "./allocation-protocol.ts";
 import { MATCH_HAS_ENDED, previewKey } from "./key-preview.ts";
-import type { Backend } from "./options.ts";
+import type { Backend, DashboardOptions } from "./options.ts";
 import { explainSelection, type Selection } from "./selection.ts";
 import { toYaml } from "./server-page.ts";
 import { addressesOf, refOf, shorten } from "./summaries.ts";
@@ -39,7 +39,7 @@ const GATES = featureGates({ CountsAndLists: true, PlayerAllocationFilter: true 
  * Evaluates the request's selectors against the cache, because a cluster that does not support `dryRun` on allocations
  * ignores the parameter and allocates.
  */
-export async function dryRun(backend: Backend, body: JsonObject): Promise<DryRun> {
+export async function dryRun(backend: Backend & DashboardOptions, body: JsonObject): Promise<DryRun> {
   const { caches, curl, transport } = backend;
   const request = parseRequest(body);
   const { namespace } = refOf(request);

@@ -59,8 +59,15 @@ export class ClusterCache extends ClusterWatch {
   }
 }
 
+export interface Caches {
+  /** True if each namespace has a cache of its own, so that a page shows only one. */
+  readonly restricted: boolean;
+  readonly namespaces: readonly string[];
+  for(namespace: string): ClusterCache;
+}
+
 /** Watches the whole cluster if the user may, and otherwise the most recently viewed namespaces. */
-export class ClusterCaches {
+export class ClusterCaches implements Caches {
   readonly #open: (namespace?: string) => ClusterCache;
   #clusterWide: ClusterCache;
   readonly #byNamespace = new LRUCache<string, ClusterCache>({

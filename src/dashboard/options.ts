@@ -3,7 +3,7 @@ import type { Cluster } from "#diagnosis/checks.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { ClusterCaches } from "./cluster-cache.ts";
+import type { Caches } from "./cluster-cache.ts";
 import type { MatchRow } from "./match-protocol.ts";
 
 export interface MatchLogOptions {
@@ -42,6 +42,6 @@ export interface DashboardOptions {
 }
 
 /** What request handlers work with. */
-export interface Backend extends DashboardOptions {
-  readonly caches: ClusterCaches;
+export interface Backend extends Omit<DashboardOptions, "curl"> {
+  readonly caches: Caches;
 }

@@ -14,6 +14,9 @@ export const DRAINING_FILTER = "Draining";
 export const AVOIDED_FILTER = "Avoided";
 export const FAILED_MATCH_FILTER = "FailedMatch";
 
+/** The message with which the support dashboard asks for its form. */
+export const SIGN_IN_NEEDED = "Sign in with the dashboard's token.";
+
 export const PAGE_SIZE = 50;
 export const MAX_DIFF_LINES = 400;
 export const MAX_LOG_LINES = 1000;
@@ -371,12 +374,13 @@ export interface ServerView {
   readonly mayHaveKeptLog: boolean;
   readonly lastOutput?: string;
   readonly labels: Readonly<Record<string, string>>;
-  readonly annotations: Readonly<Record<string, string>>;
+  /** The support dashboard sends neither these nor the YAML. */
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly usage: readonly Usage[];
   readonly seats?: SeatSummary | undefined;
   readonly timeline: readonly Transition[];
   readonly events: readonly EventRow[];
-  readonly yaml: string;
+  readonly yaml?: string;
 }
 
 export interface AllocateView {
@@ -410,6 +414,8 @@ export interface Frame {
   readonly cluster: string;
   readonly commandPrefix: string;
   readonly readOnly: boolean;
+  /** Set by the support dashboard, which has no dry runs, YAML or parameter values, and shows only `namespaces`. */
+  readonly forSupport?: boolean;
   /** Empty for all namespaces. */
   readonly namespace: string;
   readonly namespaces: readonly string[];

@@ -50,16 +50,20 @@ export interface ViewQuery {
   readonly page: number;
 }
 
-export interface ViewContext {
+/** What the caches lack. A call may start a watch that lasts as long as the page is open. */
+export interface Readers {
+  /** The events of one object. */
+  readonly eventsOf: (uid: string) => readonly Event[];
+  /** The revisions with a fleet's label, or with any fleet's. */
+  readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
+  /** The local cluster's image mappings. */
+  readonly images?: (() => ImageMap) | undefined;
+}
+
+export interface ViewContext extends Readers {
   readonly cache: ClusterCache;
   readonly query: ViewQuery;
   readonly now: number;
-  /** The events of one object. The first call starts a watch that lasts as long as the page is open. */
-  readonly eventsOf: (uid: string) => readonly Event[];
-  /** The revisions with a fleet's label, or with any fleet's, watched in the same way. */
-  readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
-  /** The local cluster's image mappings, watched in the same way. */
-  readonly images?: (() => ImageMap) | undefined;
   /** Only the local cluster serves the logs of ended servers. */
   readonly isLocal: boolean;
   readonly commandPrefix: string;

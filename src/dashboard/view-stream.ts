@@ -11,7 +11,9 @@ import { Source } from "#diagnosis/watch/source.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
 import { revisionSelector } from "#rules/fleet/rollout.ts";
+import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import type { ClusterCache } from "./cluster-cache.ts";
 import { ownClusterName } from "./clusters.ts";
 import { explain } from "./errors.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
@@ -21,7 +23,7 @@ import { type Frame, MAX_CHOICES, type View } from "./protocol.ts";
 import { serverView } from "./server-page.ts";
 import { endedView, fallbacksOf, serversView } from "./server-views.ts";
 import { refOf } from "./summaries.ts";
-import type { ViewContext, ViewQuery } from "./view-query.ts";
+import type { Readers, ViewContext, ViewQuery } from "./view-query.ts";
 
 const REFRESH_MS = 500;
 /** Lets the page tell a quiet cluster from a lost connection. */
@@ -31,8 +33,9 @@ type Selectors = Pick<ListOptions, "namespace" | "fieldSelector" | "labelSelecto
 
 const IMAGE_MAP: Selectors = { namespace: IMAGE_MAP_NAMESPACE, fieldSelector: `metadata.name=${IMAGE_MAP_NAME}` };
 
-export async function* streamView(backend: Backend, query: ViewQuery, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  const { caches, client, clock, cluster, commandPrefix, readOnly } = backend;
+/** The page has watches of its own, for as long as its view reads them. */
+export function streamView(backend: Backend, query: ViewQuery, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  const { caches, client, clock } = backend;
   const watches = new Map<string, { readonly source: Source<KubeObject>; readonly stop: AbortController }>();
   const used = new Set<string>();
   const watch = <T extends KubeObject>(type: ResourceType<T>, selectors: Selectors): Source<T> => {
@@ -46,37 +49,40 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     void source.informer.run(AbortSignal.any([signal, stop.signal]));
     return source;
   };
-  const readers: Pick<ViewContext, "eventsOf" | "historyOf" | "images" | "isLocal"> = {
-    isLocal: backend.isLocal === true,
+  const readers: Readers = {
     eventsOf: (uid) => watch(EVENTS, { fieldSelector: `involvedObject.uid=${uid}` }).lister.list(),
     historyOf: (fleet) => watch(CONTROLLER_REVISIONS, { labelSelector: fleet ? revisionSelector(fleet) : FLEET_LABEL }),
     images: backend.isLocal ? () => readImageMap(watch(CONFIG_MAPS, IMAGE_MAP).lister.list()[0]) : undefined,
   };
-
-  let sentAt = clock.monotonic();
-  for (let sent = ""; !signal.aborted;) {
-    const { restricted } = caches;
-    const namespace = query.namespace || (restricted || query.view === "allocate" ? backend.namespace : "");
+  const next = (): Snapshot => {
+    const namespace = query.namespace || (caches.restricted || query.view === "allocate" ? backend.namespace : "");
     const cache = caches.for(namespace);
-    const { outage, isSettled: wasSettled } = cache;
-    const storeFailure = cache.checks.storeFailure;
-    const frame: Frame = {
-      cluster: ownClusterName(cache) ?? cluster,
-      commandPrefix,
-      readOnly,
-      restricted,
-      namespace,
-      namespaces: [...new Set([backend.namespace, ...caches.namespaces])].sort().slice(0, MAX_CHOICES),
-      disconnected: outage ? (describeApiFailure(outage) ?? messageOf(outage)) : undefined,
-      storeFailure: storeFailure && describeStoreFailure(storeFailure),
-      forbidden: cache.forbidden,
-      view: buildView({ cache, query: { ...query, namespace }, now: clock.now(), commandPrefix, ...readers }),
-    };
+    const frame = buildFrame(backend, cache, { ...query, namespace }, readers);
     for (const [key, { stop }] of watches) {
       if (used.delete(key)) continue;
       stop.abort();
       watches.delete(key);
     }
+    return { frame, cache };
+  };
+  return streamFrames(clock, next, signal);
+}
+
+/** A frame, and the cache that it was built from. */
+interface Snapshot {
+  readonly frame: Frame;
+  readonly cache: ClusterCache;
+}
+
+export async function* streamFrames(
+  clock: Clock,
+  next: () => Snapshot,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  let sentAt = clock.monotonic();
+  for (let sent = ""; !signal.aborted;) {
+    const { frame, cache } = next();
+    const wasSettled = cache.isSettled;
     const json = JSON.stringify(frame);
     if (json !== sent || clock.monotonic() - sentAt >= HEARTBEAT_MS) {
       yield Buffer.from(json === sent ? ":\n\n" : `data: ${json}\n\n`);
@@ -86,6 +92,24 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     const pause = clock.sleep(REFRESH_MS, signal).catch(() => {});
     await (wasSettled ? pause : Promise.race([pause, cache.settled]));
   }
+}
+
+export function buildFrame(backend: Backend, cache: ClusterCache, query: ViewQuery, readers: Readers): Frame {
+  const { caches, clock, cluster, commandPrefix, readOnly, isLocal = false } = backend;
+  const { outage } = cache;
+  const { storeFailure } = cache.checks;
+  return {
+    cluster: ownClusterName(cache) ?? cluster,
+    commandPrefix,
+    readOnly,
+    restricted: caches.restricted,
+    namespace: query.namespace,
+    namespaces: [...new Set([backend.namespace, ...caches.namespaces])].sort().slice(0, MAX_CHOICES),
+    disconnected: outage ? (describeApiFailure(outage) ?? messageOf(outage)) : undefined,
+    storeFailure: storeFailure && describeStoreFailure(storeFailure),
+    forbidden: cache.forbidden,
+    view: buildView({ cache, query, now: clock.now(), commandPrefix, isLocal, ...readers }),
+  };
 }
 
 function buildView(context: ViewContext): View {

@@ -36,9 +36,11 @@ export function stadionProgram(): Promise<Command> {
   });
 }
 
-/** Every leaf command with its full name, such as `images add`. */
+/** Every leaf command that the help lists, with its full name, such as `images add`. */
 function leaves(command: Command, prefix = ""): readonly (readonly [name: string, command: Command])[] {
+  const listed = command.createHelp().visibleCommands(command);
   return command.commands.flatMap((each) => {
+    if (!listed.includes(each)) return [];
     const name = `${prefix}${each.name()}`;
     return each.commands.length > 0 ? leaves(each, `${name} `) : [[name, each] as const];
   });

@@ -8,7 +8,7 @@ import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { labelName, port, readableBy } from "../arguments.ts";
-import { matchLog } from "../match/match-log.ts";
+import { dashboardMatchLog } from "../match/match-log.ts";
 import { forgetRunImages } from "../run/images.ts";
 import type { Session } from "../session.ts";
 
@@ -58,10 +58,7 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
     agent: kubernetes ? undefined : session.agent,
     dataDir,
     earlierMatches: kubernetes ? [] : await session.agent.matches().catch(() => []),
-    matchLog: ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
-      const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
-      return matchLog(session, connection, match, options, signal);
-    },
+    matchLog: dashboardMatchLog(session, connection),
     onFleetDeleted: kubernetes ? undefined : (name) => forgetRunImages(client, name),
   }).catch((cause: NodeJS.ErrnoException) => {
     if (cause.syscall !== "listen") throw cause;

@@ -2,6 +2,7 @@
 import { oneLine } from "#api/meta/printable.ts";
 import { isNotFound, StatusError } from "#api/meta/status.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
+import type { DashboardOptions } from "#dashboard/options.ts";
 import { describeMatchName, type FoundMatch, serverOf } from "#diagnosis/ends/find-match.ts";
 import type { MatchOutput } from "#diagnosis/explain/explain-match.ts";
 import { logLinkLines, logLinkOfMatch } from "#diagnosis/explain/log-link.ts";
@@ -46,6 +47,14 @@ export function matchLog(
     if (matches.some((each) => each.matchUid === matchUid && each.sharesOutput)) throw new NoMatchLog("shared");
   })();
 }
+
+/** `matchLog` for the rows of a dashboard. */
+export const dashboardMatchLog =
+  (session: Session, connection: Connection): DashboardOptions["matchLog"] =>
+  ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
+    const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
+    return matchLog(session, connection, match, options, signal);
+  };
 
 function explainRefusal(error: unknown): never {
   if (error instanceof StatusError && error.status.reason === "BadRequest") throw new NoMatchLog("shared");

@@ -3,7 +3,7 @@
 import { options, render, type VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
-import type { Frame } from "../protocol.ts";
+import { type Frame, SIGN_IN_NEEDED } from "../protocol.ts";
 import { type Live, outageOf, queryOf, subjectOf, useLive } from "./api.ts";
 import { Empty, Notice } from "./components/basics.tsx";
 import { Dialogs } from "./components/dialog.tsx";
@@ -18,6 +18,7 @@ import { OverviewPage } from "./pages/overview.tsx";
 import { RemovedServerPage } from "./pages/removed-server.tsx";
 import { ServerPage } from "./pages/server.tsx";
 import { ServersPage } from "./pages/servers.tsx";
+import { SignInPage } from "./pages/sign-in.tsx";
 import { Stale } from "./request.ts";
 import { type Route, useRoute } from "./route.ts";
 import { useScroll } from "./scroll.ts";
@@ -38,9 +39,10 @@ function App(): VNode {
   }, [subject]);
   useScroll(route, subject, live.query === queryOf(route));
   useKeptFocus();
+  if (live.error?.message === SIGN_IN_NEEDED) return <SignInPage />;
   return (
     <div class="app">
-      <Sidebar route={route} onSkip={() => main.current?.focus()} />
+      <Sidebar route={route} canAllocate={!frame?.forSupport} onSkip={() => main.current?.focus()} />
       <Toolbar route={route} live={live} />
       <main ref={main} tabIndex={-1} class={outage ? "stale" : undefined}>
         {outage && (
@@ -71,6 +73,12 @@ function Content({ route, live: { frame, subject, error } }: { route: Route; liv
     return (
       <Empty page icon="lock" title="Not signed in">
         {error.message}
+      </Empty>
+    );
+  if (error?.status === 429)
+    return (
+      <Empty page icon="clock" title="Too many visitors">
+        {error.message}. This page opens as soon as another one closes.
       </Empty>
     );
   if (error?.status)

@@ -7,10 +7,11 @@ import { expect, onTestFinished, vi } from "vitest";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { podMatchLog } from "#cli/match/pod-match-log.ts";
+import type { DashboardOptions } from "#dashboard/options.ts";
 import type { Frame } from "#dashboard/protocol.ts";
 import { startDashboard } from "#dashboard/server.ts";
 import { createClient } from "#kube/api-client.ts";
-import type { TransportRequest } from "#kube/transport/transport.ts";
+import type { Transport, TransportRequest } from "#kube/transport/transport.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { apiSocket } from "#local/connection.ts";
 import { dataFolder } from "#local/testing/embedded-api-fixture.ts";
@@ -45,11 +46,8 @@ async function open(folder: string) {
   return { client: createClient(transport), close };
 }
 
-export async function setUp({
-  readOnly = false,
-  clock = systemClock,
-  before = (_: TransportRequest): unknown => undefined,
-} = {}) {
+/** An API server, and a transport to it that records its requests. The caller closes both. */
+export async function openCluster(before = (_: TransportRequest): unknown => undefined) {
   const folder = dataFolder();
   const { client, close } = await open(folder);
   const direct = httpTransport({ socketPath: apiSocket(folder) });
@@ -58,7 +56,30 @@ export async function setUp({
     return direct.exchange(sent);
   });
   const [watch, log] = [vi.fn(direct.watch), vi.fn(direct.text)];
-  const transport = { ...direct, exchange, watch, text: log };
+  return {
+    folder,
+    client,
+    log,
+    transport: { ...direct, exchange, watch, text: log },
+    writes: () => exchange.mock.calls.filter(([{ method }]) => method !== "GET"),
+    requests: () => [exchange, watch, log].flatMap(({ mock }) => mock.calls.map(([sent]) => sent)),
+    close: () => direct.close().then(close),
+  };
+}
+
+export const matchLogOf =
+  ({ transport }: { readonly transport: Transport }): DashboardOptions["matchLog"] =>
+  ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
+    const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
+    return podMatchLog({ client: createClient(transport), transport, warn: () => {}, signal }, match, options);
+  };
+
+export async function setUp({
+  readOnly = false,
+  clock = systemClock,
+  before = (_: TransportRequest): unknown => undefined,
+} = {}) {
+  const { folder, client, transport, writes, requests, close } = await openCluster(before);
   const labels = { cluster: "test", namespace: "default", commandPrefix: "stadion", curl: async () => "" };
   const dashboard = await startDashboard({
     ...labels,
@@ -67,14 +88,10 @@ export async function setUp({
     clock,
     port: 0,
     readOnly,
-    matchLog: ({ server: { namespace, name }, uid, matchId, state }, options, signal) => {
-      const match = { namespace, gameServerName: name, matchUid: uid, matchId, state, otherFailures: [] };
-      return podMatchLog({ client: createClient(transport), transport, warn: () => {}, signal }, match, options);
-    },
+    matchLog: matchLogOf({ transport }),
   });
   onTestFinished(async () => {
     await dashboard[Symbol.asyncDispose]();
-    await direct.close();
     await close();
   });
   const { origin } = new URL(dashboard.url);
@@ -101,8 +118,6 @@ export async function setUp({
       expect(frame).toMatchObject(expected);
       return frame;
     });
-  const writes = () => exchange.mock.calls.filter(([{ method }]) => method !== "GET");
-  const requests = () => [exchange, watch, log].flatMap(({ mock }) => mock.calls.map(([sent]) => sent));
   return { client, folder, dashboard, send, call, expectFrame, writes, requests };
 }
 

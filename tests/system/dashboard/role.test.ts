@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { VIEWS } from "#dashboard/view-query.ts";
-import type { TransportRequest } from "#kube/transport/transport.ts";
 import { describeMatch } from "#rules/match/describe.ts";
 import { matchMetadata } from "#rules/match/names.ts";
 import { transition } from "#rules/match/transition.ts";
@@ -11,15 +10,7 @@ import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { storedServer, viewerRole } from "#tests/process-harness/dashboard.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { setUp } from "./fixture.ts";
-
-const PATH = /^\/(?:api|apis\/([^/]+))\/[^/]+(?:\/namespaces\/[^/]+)?\/([^/]+)(?:\/([^/]+))?(\/[^/]+)?$/;
-
-function permissionFor({ method, path, query }: TransportRequest): string {
-  const [, group = "", resource, name, subresource = ""] = PATH.exec(path) ?? [];
-  const read = name ? "get" : query?.watch ? "watch" : "list";
-  const verb = method === "GET" ? read : method === "POST" ? "create" : method;
-  return `${verb} ${group}/${resource}${subresource}${resource === "secrets" ? ` ${name}` : ""}`;
-}
+import { permissionFor, permissionsIn } from "./permissions.ts";
 
 test("the manual's read-only role has exactly the permissions that the pages use", { tags: "extra" }, async () => {
   const { client, send, call, expectFrame, requests } = await setUp();
@@ -42,10 +33,8 @@ test("the manual's read-only role has exactly the permissions that the pages use
   await call("/api/diff", { ...names, uid: fleet.metadata.uid });
   await client.update(GAMESERVERS, { ...server, status: { ...server.status, state: "Shutdown" } });
 
-  const granted = viewerRole().rules.flatMap(({ apiGroups: [group], resources, verbs, resourceNames = [] }) =>
-    resources.flatMap((resource) => verbs.map((verb) => [verb, `${group}/${resource}`, ...resourceNames].join(" "))),
-  );
+  const granted = permissionsIn(viewerRole().rules);
   // A page's own watches last only while it is open.
   for (const view of VIEWS) await send(`/api/view?view=${view}&namespace=default&name=arena`);
-  await eventually(async () => expect([...new Set(requests().map(permissionFor))].sort()).toEqual(granted.sort()));
+  await eventually(async () => expect([...new Set(requests().map(permissionFor))].sort()).toEqual(granted));
 });

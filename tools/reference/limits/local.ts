@@ -16,7 +16,7 @@ import * as cache from "#dashboard/cluster-cache.ts";
 import * as clusters from "#dashboard/clusters.ts";
 import * as history from "#dashboard/history.ts";
 import * as views from "#dashboard/protocol.ts";
-import * as dashboard from "#dashboard/server.ts";
+import * as dashboard from "#dashboard/site.ts";
 import * as timelines from "#dashboard/timelines.ts";
 import * as ended from "#diagnosis/ends/observed-matches.ts";
 import * as archive from "#local/backup/archive.ts";

@@ -1,14 +1,14 @@
 /** A fleet's revisions, the differences between their templates, and the dialog that rolls back. */
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { FleetView, Ref, RevisionRow, TemplateDiff } from "../../protocol.ts";
+import type { FleetView, Frame, Ref, RevisionRow, TemplateDiff } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { FLEET_FACTS, fleetRef, fleetSubject } from "../subjects.ts";
 import { Age, Badge, Card, Notice, Scroller } from "./basics.tsx";
 import { Action, Confirmation } from "./dialog.tsx";
 import { Image } from "./status.tsx";
 
-export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boolean }): VNode {
+export function Revisions({ view, frame }: { view: FleetView; frame: Frame }): VNode {
   const { items, unavailable } = view.revisions;
   return (
     <Card title="Revisions">
@@ -33,12 +33,12 @@ export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boole
                   </span>
                 )}
               </div>
-              {!readOnly && !revision.current && (
+              {!frame.readOnly && !revision.current && (
                 <RollBack small view={view} revision={revision} label={`Roll back to ${revision.number}`} />
               )}
             </div>
             {revision.changeCause && <p class="muted">{revision.changeCause}</p>}
-            <Changes view={view} revision={revision} />
+            {!frame.forSupport && <Changes view={view} revision={revision} />}
           </li>
         ))}
       </ul>

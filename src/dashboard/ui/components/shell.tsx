@@ -25,7 +25,15 @@ function useListNamespace(route: Route): string | undefined {
   return namespace.current;
 }
 
-export function Sidebar({ route, onSkip }: { route: Route; onSkip: () => void }): VNode {
+export function Sidebar({
+  route,
+  canAllocate,
+  onSkip,
+}: {
+  route: Route;
+  canAllocate: boolean;
+  onSkip: () => void;
+}): VNode {
   const namespace = useListNamespace(route);
   return (
     <nav class="sidebar" aria-label="Main">
@@ -36,7 +44,7 @@ export function Sidebar({ route, onSkip }: { route: Route; onSkip: () => void })
         <Icon name="logo" />
         <span>Stadion</span>
       </div>
-      {SECTIONS.map(({ view, title, icon }) => (
+      {SECTIONS.filter(({ view }) => canAllocate || view !== "allocate").map(({ view, title, icon }) => (
         <a key={view} href={href({ view, namespace })} aria-current={sectionOf(route) === view ? "page" : undefined}>
           <Icon name={icon} />
           {title}
@@ -78,7 +86,7 @@ function NamespacePicker({ route, frame }: { route: Route; frame: Frame }): VNod
       ),
   );
   // A user without cluster-wide access cannot discover namespaces, and types the name instead.
-  return frame.restricted ? (
+  return frame.restricted && !frame.forSupport ? (
     <>
       <input
         key={selected}
@@ -92,9 +100,11 @@ function NamespacePicker({ route, frame }: { route: Route; frame: Frame }): VNod
     </>
   ) : (
     <select aria-label="Namespace" value={selected} onChange={(event) => choose(event.currentTarget.value)}>
-      <option value="" disabled={route.view === "allocate"}>
-        All namespaces
-      </option>
+      {!frame.restricted && (
+        <option value="" disabled={route.view === "allocate"}>
+          All namespaces
+        </option>
+      )}
       {options}
     </select>
   );

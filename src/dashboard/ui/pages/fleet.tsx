@@ -71,7 +71,7 @@ export function FleetPage({ view, frame }: PageProps<FleetView>): VNode {
       </div>
       <div class="columns top">
         <NodeGrid view={view} />
-        {view.rollout && <Revisions view={view} readOnly={readOnly} />}
+        {view.rollout && <Revisions view={view} frame={frame} />}
       </div>
       {!forbidden.includes("events") && (
         <Card title="Events">

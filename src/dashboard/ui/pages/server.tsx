@@ -29,7 +29,8 @@ const TABS = ["Logs", "Events", "Metadata", "YAML"] as const;
 export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode {
   const { server } = view;
   const { namespace, drain, ending } = server;
-  const tab = TABS.find((each) => each.toLowerCase() === route.tab) ?? "Logs";
+  const tabs = TABS.filter((each) => each !== "YAML" || view.yaml !== undefined);
+  const tab = tabs.find((each) => each.toLowerCase() === route.tab) ?? "Logs";
   return (
     <>
       <PageHeader title={server.name} badge={<ServerBadges server={server} />} subtitle={`Game server in ${namespace}`}>
@@ -50,13 +51,13 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
       <div class="columns">
         <Details view={view} />
         <Timeline view={view} />
-        {view.parameters.length > 0 && <Parameters view={view} />}
+        {view.parameters.length > 0 && <Parameters view={view} canReveal={!frame.forSupport} />}
         <ResourcesCard resources={server.resources} />
         <UsageCard usage={view.usage} seats={view.seats} />
       </div>
       <div class="card">
         <nav class="tabs" aria-label="Server">
-          {TABS.map((each) => (
+          {tabs.map((each) => (
             <a key={each} href={hrefWith({ tab: each.toLowerCase() })} aria-current={each === tab}>
               {each}
             </a>
@@ -72,7 +73,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
             <Events events={view.events} />
           ))}
         {tab === "Metadata" && <Metadata view={view} />}
-        {tab === "YAML" && (
+        {tab === "YAML" && view.yaml !== undefined && (
           <>
             <div class="panel-tools row end">
               <CopyButton text={view.yaml} label="Copy YAML" />
@@ -142,7 +143,8 @@ function MatchLink({ match }: { match: MatchRow }): VNode {
   );
 }
 
-function Parameters({ view: { parameters, match, server } }: { view: ServerView }): VNode {
+function Parameters({ view, canReveal }: { view: ServerView; canReveal: boolean }): VNode {
+  const { parameters, match, server } = view;
   const isRevealed = parameters.some(({ value }) => value !== undefined);
   const toggle = (): void => location.replace(hrefWith({ reveal: isRevealed ? undefined : (match ?? server).uid }));
   const entries = parameters.map(({ name, value = "••••••" }) => [name, <code key={name}>{value}</code>]);
@@ -150,9 +152,11 @@ function Parameters({ view: { parameters, match, server } }: { view: ServerView 
     <Card
       title="Parameters"
       aside={
-        <button type="button" class="small" onClick={toggle}>
-          {isRevealed ? "Hide values" : "Show values"}
-        </button>
+        canReveal && (
+          <button type="button" class="small" onClick={toggle}>
+            {isRevealed ? "Hide values" : "Show values"}
+          </button>
+        )
       }
     >
       <Facts entries={Object.fromEntries(entries)} />
@@ -192,7 +196,7 @@ function Timeline({
   );
 }
 
-function Metadata({ view: { labels, annotations } }: { view: ServerView }): VNode {
+function Metadata({ view: { labels, annotations = {} } }: { view: ServerView }): VNode {
   const rows = Object.entries({ Label: labels, Annotation: annotations }).flatMap(([kind, entries]) =>
     Object.entries(entries).map(([key, value]) => ({ uid: kind + key, kind, key, value })),
   );
