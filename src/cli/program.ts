@@ -87,6 +87,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     check: async () => (await import("./commands/check.ts")).addCheck,
     drain: async () => (await import("./commands/drain.ts")).addDrain,
     dashboard: async () => (await import("./commands/dashboard.ts")).addDashboard,
+    "support-dashboard": async () => (await import("./commands/support-dashboard.ts")).addSupportDashboard,
     notify: async () => (await import("./commands/notify.ts")).addNotify,
     backup: async () => (await import("./commands/backup.ts")).addBackup,
     restore: async () => (await import("./commands/backup.ts")).addRestore,

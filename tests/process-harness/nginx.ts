@@ -1,4 +1,4 @@
-/** Runs the browser game's two proxy configurations on loopback. Only their files and addresses are replaced. */
+/** Runs the proxy configurations of the browser game and the support dashboard on loopback. Only their files and addresses are replaced. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -26,11 +26,12 @@ function replaced(config: string, replacements: Readonly<Record<string, string>>
 
 export class Nginx implements AsyncDisposable {
   /** Holds the certificate, which is named "first" at the start. */
-  readonly folder: string = mkdtempSync(join(inject("runFolder"), "nginx-"));
+  readonly folder: string;
   readonly port: number;
   #program: Program | undefined;
 
-  private constructor(port: number) {
+  private constructor(port: number, parent: string = inject("runFolder")) {
+    this.folder = mkdtempSync(join(parent, "nginx-"));
     this.port = port;
   }
 
@@ -42,8 +43,19 @@ export class Nginx implements AsyncDisposable {
       "/etc/letsencrypt/live/play.example.com/privkey.pem": "tls.key",
       ":8003": `:${matchmakerPort}`,
     });
-    const paths = ["client_body", "proxy", "fastcgi", "scgi", "uwsgi"].map((name) => `${name}_temp_path ${name};`);
-    return nginx.#configure(`pid nginx.pid; events {} http { access_log off; ${paths.join(" ")}\n${site} }`);
+    return nginx.#configureSite(site, "off");
+  }
+
+  /** `site` is the guide's server block. The last two are addresses. */
+  static async forDashboard(parent: string, site: string, dashboard: string, singleSignOn: string): Promise<Nginx> {
+    const nginx = new Nginx(await freePort(), parent);
+    const own = replaced(site, {
+      "listen 443": `listen 127.0.0.1:${nginx.port}`,
+      "/tls/": "",
+      "stadion-dashboard.agones-system.svc.cluster.local": dashboard,
+      "sso.example.com": singleSignOn,
+    });
+    return nginx.#configureSite(own, "access.log");
   }
 
   static async forKubernetes(ports: Readonly<Record<"dns" | "game" | "matchmaker", number>>): Promise<Nginx> {
@@ -69,6 +81,11 @@ export class Nginx implements AsyncDisposable {
     );
   }
 
+  #configureSite(site: string, accessLog: string): Promise<Nginx> {
+    const paths = ["client_body", "proxy", "fastcgi", "scgi", "uwsgi"].map((name) => `${name}_temp_path ${name};`);
+    return this.#configure(`pid nginx.pid; events {} http { access_log ${accessLog}; ${paths.join(" ")}\n${site} }`);
+  }
+
   async #configure(config: string): Promise<Nginx> {
     await writeCertificate(this.folder, "first");
     writeFileSync(join(this.folder, "nginx.conf"), config);
@@ -84,6 +101,11 @@ export class Nginx implements AsyncDisposable {
     this.#program = program;
     await eventually(() => (program.isRunning ? this.certificate() : undefined));
     if (!program.isRunning) throw new Error(program.err);
+  }
+
+  /** The access log and the error log of `forDashboard`. */
+  log(): string {
+    return readFileSync(join(this.folder, "access.log"), "utf8") + this.#program?.err;
   }
 
   certificate(): Promise<unknown> {

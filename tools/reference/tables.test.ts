@@ -37,7 +37,8 @@ test("each command's section names all of its options", async () => {
   const program = await stadionProgram();
   const sections = commandReference(program).split("### ");
   const check = (command: Command, name: string): void => {
-    for (const each of command.commands) check(each, `${name} ${each.name()}`);
+    const listed = command.createHelp().visibleCommands(command);
+    for (const each of command.commands) if (listed.includes(each)) check(each, `${name} ${each.name()}`);
     if (command === program) return;
     const section = sections.find((each) => each.startsWith(`\`${name}\``));
     for (const { long, hidden } of command.options)

@@ -73,6 +73,13 @@ stadion:
     # Such as HTTPS_PROXY.
     env: []
     resources: {}
+  # A read-only dashboard of gameservers.namespaces, for people without a kubeconfig. See docs/guides/support-dashboard.md.
+  dashboard:
+    # A Secret in the release's namespace whose key `token` has at least 32 characters. Empty: off.
+    tokenSecret: ""
+    # The host names that it answers to, without a port.
+    hosts: []
+    resources: {}
   # OpenTelemetry spans of allocations and match calls. See docs/reference/tracing.md.
   tracing:
     # The URL of an OTLP/HTTP receiver, such as http://otel-collector.monitoring:4318. Empty: no tracing.
