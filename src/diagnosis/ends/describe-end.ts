@@ -52,8 +52,10 @@ function summaryOf({ reason, inMatch, lastState, signal, output }: Cause): strin
 export const describeStop = ({ stopResult, stopFailure }: MatchEnd): string | undefined =>
   stopResult === "None" ? undefined : stopFailure ? `${stopResult} (${stopFailure})` : stopResult;
 
-function exitClause({ exitCode, signal, stopExitCode }: Cause): string {
+function exitClause({ reason, exitCode, signal, stopExitCode }: Cause): string {
   const [code, name] = stopExitCode ? [stopExitCode, signalOf({ exitCode: stopExitCode })] : [exitCode, signal];
+  // A game that was stopped for its memory exits with 0 once it has saved.
+  if (reason === "OutOfMemory" && code === 0) return "";
   return code === undefined ? "" : ` (exit code ${code}${name ? `, ${name}` : ""})`;
 }
 
@@ -75,6 +77,10 @@ export function describeCause(cause: Cause): string {
   const when = cause.inMatch && !WITHOUT_MATCH_CLAUSE.includes(cause.reason) ? " during a match" : "";
   return summaryOf(cause) + when + stopClause(cause);
 }
+
+/** The usage and the limit of a local game that was stopped for its memory. */
+export const memoryAtEnd = (ending: Ending | undefined): string | undefined =>
+  ending?.reason === "OutOfMemory" ? ending.message : undefined;
 
 /** What a shell adds after a signal. It repeats the exit code, and would hide the game's own last line. */
 const SIGNAL_NOTICE = /\n(?:Segmentation fault|Killed|Aborted|Bus error|Illegal instruction)(?: \(core dumped\))?$/;

@@ -10,7 +10,7 @@ import { MATCH_LABEL, matchLabelOf } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { explainHiddenEnd } from "../explain/hidden-end.ts";
 import { decideMatchEnd, hasMatchFailed, type MatchEnd, timeText } from "./decide-match-end.ts";
-import { type Cause, causeOfMatch, describeCause, describeMatchEnd, knownReason } from "./describe-end.ts";
+import { type Cause, causeOfMatch, describeCause, describeMatchEnd, knownReason, memoryAtEnd } from "./describe-end.ts";
 import { type HistoryEntry, ObservedHistory } from "./observed-history.ts";
 import { type KnownMatch, matchKey, type ObservedMatch, ObservedMatches } from "./observed-matches.ts";
 import { hasServerFailed, type Informers, type ObservedServer, ObservedServers, rankOf } from "./observed-servers.ts";
@@ -165,7 +165,8 @@ function endedMatch(
   const times = { startedAt: timeText(match.startedAt), endedAt: end.endedAt };
   const notes = !record && end.endReason === "Completed" ? events : [];
   const hidden = explainHiddenEnd(causeOfMatch(end, shown), { ...times, wrapperVerdict }, notes);
-  const summary = hidden?.summary ?? describeMatchEnd(end, shown);
+  const memory = shown?.inMatch && memoryAtEnd(shown);
+  const summary = (hidden?.summary ?? describeMatchEnd(end, shown)) + (memory ? `. ${memory}` : "");
   return { match, end, summary, hasFailed: hasMatchFailed(end, ending) };
 }
 

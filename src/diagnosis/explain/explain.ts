@@ -204,9 +204,11 @@ function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanat
     const reason = storedEndReason(server);
     if (reason === "Restored" && state === "Unhealthy")
       return { summary: END_REASONS[reason].summary, advice: "Nothing replaces it. Delete it, and create it again." };
-    if (reason) return { summary: END_REASONS[reason].summary, advice: adviceFor({ reason }) };
+    const details = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
+    if (reason)
+      return { summary: END_REASONS[reason].summary + (details ? `. ${details}` : ""), advice: adviceFor({ reason }) };
     const ending = state === "Unhealthy" ? "It has failed and has no record yet" : "It is shutting down";
-    return { summary: server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ?? ending };
+    return { summary: details ?? ending };
   }
   const launch = describeLaunch(server)?.replace(/^/, "; ") ?? "";
   if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${whyNotReady(server, pod)}${launch}` };

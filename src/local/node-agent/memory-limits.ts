@@ -1,12 +1,12 @@
 /** How the local node agent measures games, and how it ends one that is above an enforced memory limit. */
 import { freemem, totalmem } from "node:os";
-import { CONTAINER_ANNOTATION } from "#api/agones/constants.ts";
+import { CONTAINER_ANNOTATION, ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isInSet } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
-import { ENFORCE_MEMORY_ANNOTATION } from "#api/core/usage.ts";
+import { ENFORCE_MEMORY_ANNOTATION, mebibytes } from "#api/core/usage.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { isConflict, unlessNotFound } from "#api/meta/status.ts";
@@ -18,6 +18,7 @@ import type { Overrun, UsageOptions } from "#local-kube/node/usage/usage-monitor
 import { hasEnded } from "#rules/endings/classify.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { isStopping } from "#rules/gameserver/stopping.ts";
+import { annotate } from "#rules/match/edit.ts";
 import { withEndTime } from "#rules/match/end-cause.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import { readyFlagsOf } from "#rules/pod/wrapper.ts";
@@ -45,7 +46,9 @@ export function gameUsage(client: Api, clock: Clock): UsageOptions | undefined {
  * Ends the game's server as `OutOfMemory`. The stop then takes the path of any other, so the cause is stored before the signal,
  * and a game gets only one. The SDK server first writes what the game has already said, which may have ended its match.
  */
-export async function stopForMemory({ pod, run, lasts }: Overrun, client: Api, clock: Clock): Promise<void> {
+export async function stopForMemory(overrun: Overrun, client: Api, clock: Clock): Promise<void> {
+  const { pod, run, lasts, memoryBytes, limitBytes } = overrun;
+  const message = `It used ${mebibytes(memoryBytes)}, and its limit was ${mebibytes(limitBytes)}`;
   const { namespace = "", name = "" } = pod.metadata;
   const check = new SdkCheck(clock, 1);
   const update = (server: GameServer) => client.update(GAMESERVERS, server);
@@ -59,7 +62,8 @@ export async function stopForMemory({ pod, run, lasts }: Overrun, client: Api, c
       if (typeof (await check.poll(server, update)) === "string") {
         // A set counts an Unhealthy server as a failed start, and deletes it.
         const state = isInSet(server) && !isInMatch(server) ? "Unhealthy" : "Shutdown";
-        return void (await update(withEndTime(server, endedBy(server, state, "OutOfMemory"), clock.now())));
+        const ended = annotate(endedBy(server, state, "OutOfMemory"), { [ERROR_MESSAGE_ANNOTATION]: message });
+        return void (await update(withEndTime(server, ended, clock.now())));
       }
     } catch (error) {
       if (!isConflict(error)) throw error;

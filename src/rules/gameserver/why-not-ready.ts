@@ -113,8 +113,9 @@ const unschedulableOf = (pod: Pod | undefined): PodCondition | undefined =>
 export function whyNotReady(server: GameServer, pod: Pod | undefined, portSetting?: string): string {
   const { status } = server;
   const state = status?.state ?? "new";
-  const rejection = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
-  if (state === "Error" && rejection) return rejection;
+  const details = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
+  if (state === "Error" && details) return details;
+  if (storedEndReason(server) === "OutOfMemory") return `the game ran out of memory${details ? `. ${details}` : ""}`;
   const duty = portDuty(server, pod) ?? wrapperDuty(server);
   if (storedEndReason(server) === "MaxStartingSeconds")
     return heldUpBy(pod) ?? `the game did not ${duty ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
