@@ -28,6 +28,17 @@ test("the generated folders contain no other files", () => {
   expect(there.toSorted()).toEqual(files.map(([, path]) => path).toSorted());
 });
 
+test.for([
+  ["gameserver.md", "spec.launch.when", true],
+  ["gameserver.md", "spec.ports[].hostPort", false],
+  ["fleet.md", "status.rollout", true],
+  ["fleet.md", "spec.strategy.rollingUpdate.maxSurge", false],
+  ["gameserverallocation.md", "spec.lists{}.holdSeconds", true],
+  ["gameserverallocation.md", "spec.lists{}.addValues", false],
+] as const)("in %s, %s is marked as a field that Agones lacks: %s", ([page, path, isMarked]) => {
+  expect(generatedFiles().get(join(PAGES, page))).toContain(`| \`${path}\`${isMarked ? "†" : ""} |`);
+});
+
 const kinds = contractKinds().map((kind) => [kind.kind, kind] as const);
 const ofPods = (path: string) =>
   /template\.(spec\.template|metadata)$|^spec\.template$/.test(path) ? "Kubernetes" : undefined;

@@ -2,11 +2,17 @@
 import { readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { code, table } from "../reference/markdown.ts";
+import { isAddition, isOwnKind } from "./additions.ts";
 import { withoutBookkeeping } from "./bookkeeping.ts";
 import { type Elsewhere, type Field, fieldsOf } from "./fields.ts";
 import { contractKinds, type Kind } from "./kinds.ts";
 
 const GENERATED = "<!-- Generated from the schemas and tools/kinds/examples by `npm run generate -- kinds`. -->";
+
+const ADDED = "†";
+
+/** A field's path as a page shows it. */
+type Label = (path: string) => string;
 
 /** The contents of `docs/reference/kinds/`, by file name. */
 export function kindPages(): ReadonlyMap<string, string> {
@@ -32,31 +38,41 @@ function index(kinds: readonly Kind[]): string {
 function page(kind: Kind, kinds: readonly Kind[]): string {
   const fleet = kinds.find((other) => other.kind === "Fleet" && other !== kind);
   const { described, named } = withoutBookkeeping(kind, fieldsOf(kind.schema, elsewhere(kind)));
+  const label: Label = (path) => code(path) + (isAddition(kind, path) ? ADDED : "");
+  const body = [
+    ...sections(described, fleet ? fieldsOf(fleet.schema, elsewhere(fleet)) : [], label),
+    ...(named.length > 0 ? [`Stadion keeps its own state in ${named.map(label).join(", ")}.`] : []),
+  ];
   const parts = [
     `# ${kind.kind}`,
     GENERATED,
     String(kind.schema.description),
-    aboutOf(kind),
+    aboutOf(
+      kind,
+      body.some((part) => part.includes(ADDED)),
+    ),
     "## Example",
     exampleOf(fileOf(kind)),
-    ...sections(described, fleet ? fieldsOf(fleet.schema, elsewhere(fleet)) : []),
-    ...(named.length > 0 ? [`Stadion keeps its own state in ${named.map(code).join(", ")}.`] : []),
+    ...body,
   ];
   return `${parts.join("\n\n")}\n`;
 }
 
-function aboutOf({ apiVersion, plural, shortNames, subresources, stored }: Kind): string {
+function aboutOf(kind: Kind, hasAdditions: boolean): string {
+  const { apiVersion, plural, shortNames, subresources, stored } = kind;
   const lines = [
     `API: ${code(apiVersion)}, ${code(plural)}. Short names: ${shortNames.map(code).join(" or ")}.`,
     stored
       ? `Subresources: ${subresources ? Object.keys(subresources).map(code).join(", ") : "none"}.`
       : "It can only be created.",
+    ...(isOwnKind(kind) ? ["Agones lacks this kind."] : []),
+    ...(hasAdditions ? [`Agones lacks the fields marked ${ADDED}.`] : []),
   ];
   return lines.map((line) => `- ${line}`).join("\n");
 }
 
 /** A field that equals the Fleet's, with all of its members, is only named. */
-function sections(fields: readonly Field[], fleetFields: readonly Field[]): readonly string[] {
+function sections(fields: readonly Field[], fleetFields: readonly Field[], label: Label): readonly string[] {
   const ofFleet = Map.groupBy(fleetFields, topField);
   return ["spec", "status"].flatMap((part) => {
     const rows = fields.filter(({ path }) => path.startsWith(`${part}.`));
@@ -66,8 +82,11 @@ function sections(fields: readonly Field[], fleetFields: readonly Field[]): read
       .map(([name]) => name);
     return [
       `## ${code(part)}`,
-      ...(shared.length > 0 ? [`As in a [Fleet](fleet.md#${part}): ${shared.map(code).join(", ")}.`] : []),
-      (part === "status" ? statusTable : fieldTable)(rows.filter((row) => !shared.includes(topField(row)))),
+      ...(shared.length > 0 ? [`As in a [Fleet](fleet.md#${part}): ${shared.map(label).join(", ")}.`] : []),
+      (part === "status" ? statusTable : fieldTable)(
+        rows.filter((row) => !shared.includes(topField(row))),
+        label,
+      ),
     ];
   });
 }
@@ -75,9 +94,9 @@ function sections(fields: readonly Field[], fleetFields: readonly Field[]): read
 /** `spec.ports` for `spec.ports[].name`. */
 const topField = ({ path }: Field): string => path.split(/[.[{]/, 2).join(".");
 
-function fieldTable(fields: readonly Field[]): string {
+function fieldTable(fields: readonly Field[], label: Label): string {
   const rows = fields.map((field) => [
-    code(field.path),
+    label(field.path),
     field.type,
     field.default === undefined ? "" : code(field.default),
     field.limits.join("; "),
@@ -87,9 +106,9 @@ function fieldTable(fields: readonly Field[]): string {
 }
 
 /** Users only read a status, so they need a field's possible values, but not the rules for writing it. */
-function statusTable(fields: readonly Field[]): string {
+function statusTable(fields: readonly Field[], label: Label): string {
   const rows = fields.map((field) => [
-    code(field.path),
+    label(field.path),
     field.values?.map(code).join(", ") ?? field.type,
     meaningOf(field, fields) + gateOf(field),
   ]);
