@@ -113,9 +113,8 @@ const unschedulableOf = (pod: Pod | undefined): PodCondition | undefined =>
 export function whyNotReady(server: GameServer, pod: Pod | undefined, portSetting?: string): string {
   const { status } = server;
   const state = status?.state ?? "new";
-  const details = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
-  if (state === "Error" && details) return details;
-  if (storedEndReason(server) === "OutOfMemory") return `the game ran out of memory${details ? `. ${details}` : ""}`;
+  const stored = storedFailure(server);
+  if (stored) return stored;
   const duty = portDuty(server, pod) ?? wrapperDuty(server);
   if (storedEndReason(server) === "MaxStartingSeconds")
     return heldUpBy(pod) ?? `the game did not ${duty ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
@@ -145,6 +144,12 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (state === "Scheduled" && phase === "Running")
     return `${game} ${duty ? `does not ${duty}` : "has not called the SDK's Ready()"}`;
   return `the server is ${state} and its Pod is ${phase ?? "new"}`;
+}
+
+function storedFailure(server: GameServer): string | undefined {
+  const details = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
+  if (storedEndReason(server) === "OutOfMemory") return `the game ran out of memory${details ? `. ${details}` : ""}`;
+  return server.status?.state === "Error" ? details : undefined;
 }
 
 function whenEnded(server: GameServer, duty: string | undefined): string {
