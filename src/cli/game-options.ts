@@ -47,6 +47,7 @@ export function addGameOptions(
   defaults: Readonly<Record<"replicas" | "minReadySeconds" | "strategy", string>>,
 ): Command {
   command
+    .optionsGroup("The fleet:")
     .option("--replicas <number>", `number of servers; by default ${defaults.replicas}`, wholeNumber)
     .option("--name <name>", "name of the fleet; the program's name by default", readableBy(labelName))
     .option(
@@ -60,6 +61,7 @@ export function addGameOptions(
         `Recreate stops old servers before new ones start; by default ${defaults.strategy}`,
       ).choices(["RollingUpdate", "Recreate"]),
     )
+    .optionsGroup("The game:")
     .option("--copy <folder>", "keep this build for rollbacks, and start each server in a fresh copy of it", notEmpty)
     .addOption(
       new Option(

@@ -90,18 +90,19 @@ export const stopTargetOption = (): Option =>
 
 export function addWrapperOptions(command: Command): Command {
   return command
-    .option(
-      "--ready-on-log <pattern>",
-      "mark the server Ready when a line of its output matches this regular expression",
-      parsePattern,
-    )
-    .option("--ready-on-port [port]", "mark the server Ready when it listens on this port; PORT by default", parsePort)
     .addOption(
       new Option("--protocol <protocol>", "protocol of the game's port")
         .choices(["UDP", "TCP", "TCPUDP"])
         .default("UDP"),
     )
     .addOption(stopTargetOption())
+    .optionsGroup("A game without an SDK:")
+    .option(
+      "--ready-on-log <pattern>",
+      "mark the server Ready when a line of its output matches this regular expression",
+      parsePattern,
+    )
+    .option("--ready-on-port [port]", "mark the server Ready when it listens on this port; PORT by default", parsePort)
     .option("--stop-signal <signal>", "stop the game with this signal instead of SIGTERM", parseSignal)
     .addOption(
       new Option("--stop-command <line>", "stop the game by writing this line to its standard input; repeatable")
@@ -110,6 +111,7 @@ export function addWrapperOptions(command: Command): Command {
     )
     .option("--drain-signal <signal>", "send this signal when the server is asked to finish its match", parseSignal)
     .option("--normal-exit-codes <codes>", "exit codes besides 0 that are not crashes, such as 1,255", addExitCodes)
+    .optionsGroup("Counting its players:")
     .option(
       "--players-command <command>",
       "preview: a shell command that prints the number of players; runs every 5 seconds",

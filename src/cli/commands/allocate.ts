@@ -67,7 +67,11 @@ export function addAllocate(program: Command, session: Session): void {
     .addOption(holdOption())
     .option("--backfill", "prefer an Allocated server that has room for the seats")
     .option("--match-id <id>", "name the match: repeating the command returns the same server", notEmpty)
-    .option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label", notEmpty)
+    .addOption(
+      new Option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label")
+        .argParser(notEmpty)
+        .helpGroup("Advanced:"),
+    )
     .option(
       "--wait <duration>",
       `wait for a server if none is available, such as 20 (seconds) or 20s; up to ${MAX_WAIT_SECONDS}s`,
@@ -88,7 +92,12 @@ export function addAllocate(program: Command, session: Session): void {
       "confirm the match of the earlier command with the same fleet and --match-id, or --key, instead of allocating",
     )
     .option("--world <name>", "name a world: the first command takes a server, and later ones join it", notEmpty)
-    .addOption(new Option("--exclusive-key <key>", "alias of --world").argParser(notEmpty).conflicts("world"))
+    .addOption(
+      new Option("--exclusive-key <key>", "alias of --world")
+        .argParser(notEmpty)
+        .conflicts("world")
+        .helpGroup("Advanced:"),
+    )
     .option(
       "--exclude <server>",
       "never choose this server, such as one that the players have lost; can be repeated",

@@ -22,6 +22,7 @@ export function addRun(program: Command, session: Session, installation: Install
     minReadySeconds: "0, or the existing fleet's",
     strategy: "RollingUpdate, or the existing fleet's",
   })
+    .optionsGroup("Options:")
     .addOption(session.namespaceOption())
     .addOption(
       new Option("--timeout <duration>", "how long to wait for all servers to be Ready, such as 90 or 5m")
