@@ -108,6 +108,17 @@ export function isSuspended({ pid, startTime }: ProcessIdentity): boolean {
   return stat?.startTime === startTime && stat.state === "T";
 }
 
+/**
+ * The folder `task/ID` of a thread that runs, if the process's main thread has exited. The kernel then shows the process's memory and
+ * environment only there.
+ */
+export function survivingThread(pid: number): string | undefined {
+  const stat = readStat(pid);
+  if (stat?.state !== "Z" || stat.hasExited) return undefined;
+  const thread = ifReadable(() => readdirSync(`/proc/${pid}/task`))?.find((id) => id !== `${pid}`);
+  return thread && `task/${thread}`;
+}
+
 export function firstChild(pid: number): number | undefined {
   const child = readText(`${pid}/task/${pid}/children`)?.split(" ")[0];
   return child ? Number(child) : undefined;
@@ -131,7 +142,10 @@ export const allPids = async (): Promise<number[]> => (await readdir("/proc")).m
 
 /** The `NAME=value` entries. Undefined for another user's process, and for one that has exited. */
 export async function environmentOf(pid: number): Promise<readonly string[] | undefined> {
-  return (await readFile(`/proc/${pid}/environ`, "utf8").catch(unread))?.split("\0").filter(Boolean);
+  const read = (folder: string) => readFile(`/proc/${pid}/${folder}/environ`, "utf8").catch(unread);
+  const text = await read(".");
+  const thread = text ? undefined : survivingThread(pid);
+  return (thread ? await read(thread) : text)?.split("\0").filter(Boolean);
 }
 
 /** Each read takes a turn of the event loop, which is long on a busy host. */

@@ -45,6 +45,10 @@ export interface RunningProcess {
   readonly keeper: ProcessIdentity;
   /** The number that its launch gave it, if it had one. */
   readonly run: number | undefined;
+  /** Whether the agent that started it measured a process whose main thread has exited. That of 0.13.0 did not. */
+  readonly countsThreads: () => boolean;
+  /** Makes these processes end with the run, even if they have left it since. */
+  readonly claim: (pids: readonly number[]) => void;
 }
 
 /** A container that is running until `ended` resolves. */

@@ -57,7 +57,10 @@ async function outcome({ state, isAlone, run = 1, pending, conflicts = 0, lasts 
     deleted = ", Pod deleted";
   };
   const client = { get: async () => server, update, delete: remove } as unknown as Client;
-  await Promise.all([stopForMemory({ pod, run: 1, lasts: () => lasts }, client, clock), clock.advance(11_000)]);
+  await Promise.all([
+    stopForMemory({ pod, run: 1, memoryBytes: 2, limitBytes: 1, lasts: () => lasts }, client, clock),
+    clock.advance(11_000),
+  ]);
   return `${server.status?.state} ${server.metadata.annotations?.[END_REASON_ANNOTATION] ?? "without a reason"}${deleted}`;
 }
 

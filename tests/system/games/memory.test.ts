@@ -56,7 +56,12 @@ linux("a game above its limit saves, and ends as OutOfMemory although it calls S
     expect(await game.match()).toMatchObject({ outcome: "Failed", endCause: "OutOfMemory", stopResult: "Clean" }),
   );
   expect(game.signals()).toBe("signal\n");
-  expect(await cluster.stadion("why --match-id leaks")).toContain("ran out of memory");
+  for (const subject of ["--match-id leaks", game.server, "leaky"])
+    await eventually(async () => {
+      const text = await cluster.stadion(`why ${subject}`);
+      expect(text).toMatch(/ 1[5-9]\dMi.* 100Mi/);
+      expect(text).not.toContain("exit code 0");
+    });
 
   const next = await play("finishes");
   const pid = await next.ask("/finish");

@@ -1,14 +1,22 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { READER_KILLED, type StopTarget, type StopWarning } from "#api/core/supervision.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { commandLineOf, firstChild, isAlive, isSuspended, type ProcessIdentity } from "#runtime/proc-files.ts";
+import {
+  commandLineOf,
+  firstChild,
+  isAlive,
+  isSuspended,
+  type ProcessIdentity,
+  readStat,
+} from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
 import { writeToPipe } from "#runtime/write-to-pipe.ts";
 import type { SeenGame } from "#supervision/decide-guessed-stop.ts";
 import { followGame } from "#supervision/follow-game.ts";
-import { childrenOf, isGone, membersOf, type ProcessTree } from "#supervision/process-tree.ts";
+import { childrenOf, descendantsOf, isGone, membersOf, type ProcessTree } from "#supervision/process-tree.ts";
 import { stopGame } from "#supervision/stop-game.ts";
 import {
   exitCodeAfter,
@@ -18,6 +26,7 @@ import {
   type StopVerdict,
 } from "#supervision/stop-request.ts";
 import { GAME_LOST, GAME_LOST_CODE, GAME_LOST_GRACE_MS, sightGame, untilGameIsLost } from "#supervision/watch-game.ts";
+import { withoutSharedWine } from "#supervision/wine.ts";
 import {
   gameFileOf,
   type HostProcess,
@@ -69,6 +78,11 @@ const KILLED = 137;
 /** Assumed for a held keeper that could not note its command's exit code. */
 const TERMINATED = 143;
 
+export async function killLeftovers(pids: readonly number[]): Promise<void> {
+  // Reading /proc fails while the agent has no descriptors left.
+  for (const pid of await withoutSharedWine(pids).catch(() => pids)) sendSignal(pid, "SIGKILL");
+}
+
 export interface RunProcessOptions {
   readonly runFile: string;
   /** The keeper's. */
@@ -88,6 +102,7 @@ export class RunProcess implements HostProcess {
   readonly #clock: Clock;
   readonly #log: Logger | undefined;
   readonly #steps: string[] = [];
+  readonly #claimed: ProcessIdentity[] = [];
   readonly #tree: ProcessTree;
   readonly #input: RunInput;
   /** Aborts when a stop begins, or the run ends. */
@@ -116,10 +131,12 @@ export class RunProcess implements HostProcess {
     this.#tree = {
       first: () => this.mainProcess(),
       exitCode: () => (this.#isHeld() ? (this.#noted("exitCode") ?? TERMINATED) : undefined),
-      others: async () => (await marked()).filter((pid) => pid !== identity.pid),
+      others: async () =>
+        [...new Set([...(await marked()), ...this.#claimedPids()])].filter((pid) => pid !== identity.pid),
     };
     this.ended = ended.then((end) => {
       this.#playing.abort();
+      void killLeftovers(this.#claimedPids().flatMap((pid) => [pid, ...descendantsOf(pid)]));
       if (this.#showsSteps || this.#wasKilled) logStopSteps(runFile, this.#steps);
       if (this.#isLost) return { exitCode: GAME_LOST_CODE, finishedAt: clock.now() };
       if (end) return { ...end, exitCode: exitCodeAfter(end.exitCode, this.#verdict) };
@@ -130,12 +147,28 @@ export class RunProcess implements HostProcess {
 
   /** Carries on with what an earlier agent had begun. */
   resume(): void {
+    this.#claimed.push(...readNotes(this.runFile).flatMap(({ claimed = [] }) => claimed));
     this.#seen = readNotes(this.runFile).findLast(({ seen }) => seen)?.seen;
     this.#verdict = verdictIn(readNotes(this.runFile));
     const [stop, watch] = [this.#noted("stop"), this.#noted("watch")];
     if (stop) this.#attendedAt = -Infinity;
     if (stop || this.#isHeld()) this.stop(stop ?? {});
     else if (watch) this.#follow(watch);
+  }
+
+  claim(pids: readonly number[]): void {
+    const known = new Set(this.#claimedPids());
+    const claimed = pids.flatMap((pid) => {
+      const stat = known.has(pid) ? undefined : attempt(() => readStat(pid));
+      return stat && !stat.hasExited ? { pid, startTime: stat.startTime } : [];
+    });
+    if (claimed.length === 0) return;
+    this.#claimed.push(...claimed);
+    addNote(this.runFile, { claimed });
+  }
+
+  #claimedPids(): number[] {
+    return this.#claimed.filter(isAlive).map(({ pid }) => pid);
   }
 
   setContact(contact: RunContact): void {
@@ -178,9 +211,9 @@ export class RunProcess implements HostProcess {
     attend();
     void this.ended.then(() => cancel());
     // Reading /proc fails while the agent has no descriptors left.
-    const attempt = (): void =>
-      void this.#stop(request, { asked, onBypass }).catch(() => this.#clock.after(RETRY_MS, attempt));
-    attempt();
+    const tryStop = (): void =>
+      void this.#stop(request, { asked, onBypass }).catch(() => this.#clock.after(RETRY_MS, tryStop));
+    tryStop();
   }
 
   async #stop(request: StopRequest, options: Pick<StopOptions, "asked" | "onBypass">): Promise<void> {

@@ -253,6 +253,18 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     expect(logOf(game as HostProcess)).toBe("up\nsaved\n");
   });
 
+  test.for(["stop", "kill"] as const)("ends a claimed process that has left its run, with a %s", async (how) => {
+    const game = await start(`(setsid env -i /bin/sh -c 'echo $$; exec sleep 60' &); ${WAIT}`);
+    await waitForLog(game, "\n");
+    const pid = Number(logOf(game));
+    const child = { pid, startTime: readStat(pid)?.startTime ?? "" };
+    game.claim?.([pid]);
+    const adopted = (await createLinuxProcessHost({ clock: systemClock }).recover(folder)).get(game.runFile);
+    adopted?.[how]({});
+    await adopted?.ended;
+    await eventually(() => expect(isAlive(child)).toBe(false));
+  });
+
   test("does not repeat a request to stop", async () => {
     const script = `trap 'echo asked' TERM; echo up; until [ -e done ]; do sleep 0.05; done`;
     await kill(await agentProcess([script]));

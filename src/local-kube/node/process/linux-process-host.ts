@@ -21,10 +21,8 @@ import {
   stdoutPathOf,
   variableOfAll,
 } from "#runtime/proc-files.ts";
-import { sendSignal } from "#runtime/processes.ts";
-import { withoutSharedWine } from "#supervision/wine.ts";
 import { Rounds } from "../rounds.ts";
-import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
+import { KEEPER, KEEPER_NAME, killLeftovers, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
 import { untilOutputIsLogged } from "./output-reader.ts";
 import { runToExit } from "./piped-command.ts";
 import {
@@ -73,11 +71,6 @@ export function createLinuxProcessHost(options: LinuxProcessHostOptions): Proces
 function invocationOf({ runFile, command, environment, workingDirectory, user }: ExecRequest): Invocation {
   const marked = { ...environment, [RUN_VARIABLE]: runFile };
   return { command: commandAs(user, command), environment: marked, workingDirectory };
-}
-
-async function killLeftovers(pids: readonly number[]): Promise<void> {
-  // Reading /proc fails while the agent has no descriptors left.
-  for (const pid of await withoutSharedWine(pids).catch(() => pids)) sendSignal(pid, "SIGKILL");
 }
 
 class LinuxProcessHost implements ProcessHost {

@@ -67,6 +67,8 @@ export interface HostProcess {
   watch?(port: number, graceMs: number, target?: StopTarget): Promise<void>;
   /** From now on, notes which process holds the port. */
   followGame?(port: number): void;
+  /** Makes these processes members of the run, which a stop reaches and which end with it. */
+  claim?(pids: readonly number[]): void;
   setContact?(contact: RunContact): void;
   /** The pid of the container's command, if known. */
   mainProcess(): number | undefined;

@@ -1,6 +1,7 @@
 /** Runs containers as operating-system processes. */
 import { EXIT_CODE_LOST } from "#api/core/container-exit.ts";
 import { awaitsLaunch, isSupervised, type Launch, takenPortWarning } from "#api/core/supervision.ts";
+import { memoryLimitOf } from "#api/core/usage.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { CommandError } from "#runtime/find-executable.ts";
 import { listeningSockets, onlyOnLoopback } from "#runtime/listening-ports.ts";
@@ -117,6 +118,7 @@ class ProcessRuntime implements ContainerRuntime {
     const takenPorts = await this.#warnOfTakenPorts(request, spawn);
     const process = await this.#options.host.spawn(spawn);
     if (takenPorts.length > 0) addNote(spawn.runFile, { takenPorts });
+    if (memoryLimitOf(request.container)) addNote(spawn.runFile, { countsThreads: true });
     const live = { ...this.#live(process, id, launch, spawn.command[0]), takenPorts: () => takenPorts };
     return spawn.user ? withAccessHint(live, spawn.user.uid) : live;
   }
@@ -169,7 +171,12 @@ class ProcessRuntime implements ContainerRuntime {
       ...containerExec(this.#options.host, process.runFile),
       write: (line) => process.write(line),
       pid: () => process.mainProcess(),
-      process: () => ({ keeper: process.identity, run: launch?.run }),
+      process: () => ({
+        keeper: process.identity,
+        run: launch?.run,
+        countsThreads: () => readNotes(process.runFile).some((note) => note.countsThreads),
+        claim: (pids) => process.claim?.(pids),
+      }),
       takenPorts: () => readNotes(process.runFile).find((note) => note.takenPorts)?.takenPorts,
       waitForPort: async (condition) => {
         await waitForPort({ ...condition, family: familyOf(process) });

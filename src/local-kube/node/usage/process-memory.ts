@@ -3,6 +3,7 @@
  * Pages of mapped files are left out.
  */
 import { readFile } from "node:fs/promises";
+import { survivingThread } from "#runtime/proc-files.ts";
 import { procFile } from "#supervision/process-tree.ts";
 
 /** Of a field such as `RssAnon:   148 kB`, in bytes. 0 if it is missing. */
@@ -13,7 +14,8 @@ function field(text: string, name: string): number {
 
 /** An upper bound from the kernel's counters. It includes pages that other processes share, and those given back with MADV_FREE. */
 export function countedBytes(pid: number): number {
-  const text = procFile(pid, "status");
+  const own = procFile(pid, "status");
+  const text = own.includes("\nRssAnon:") ? own : procFile(pid, `${survivingThread(pid) ?? "."}/status`);
   return field(text, "RssAnon") + field(text, "RssShmem") + field(text, "VmSwap");
 }
 
@@ -26,7 +28,7 @@ export interface WalkedMemory {
 
 /** The kernel visits each page for this. Undefined if the process has exited, or forbids it. */
 export async function walkedBytes(pid: number): Promise<WalkedMemory | undefined> {
-  const text = await readFile(`/proc/${pid}/smaps_rollup`, "latin1").catch(() => "");
+  const text = await readFile(`/proc/${pid}/${survivingThread(pid) ?? "."}/smaps_rollup`, "latin1").catch(() => "");
   if (!text.includes("\nPss_Anon:")) return undefined;
   const freed = field(text, "LazyFree");
   return {

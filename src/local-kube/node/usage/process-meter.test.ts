@@ -1,10 +1,14 @@
 /** @module-tag slow */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readStat } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
+import { onPath } from "#tests/process-harness/on-path.ts";
 import { RUN_VARIABLE } from "../process/linux-keeper.ts";
 import { ProcessMeter } from "./process-meter.ts";
 
@@ -51,6 +55,35 @@ linux("a process that has lost its parent and left its session counts", async ()
     await mebibytesOf(PERL, `use POSIX; fork or do { fork and exit; setsid; ${HOLD} ${WAIT}; exit }; <STDIN>`),
   ).toBe(32);
 });
+
+test.runIf(process.platform === "linux" && onPath("cc"))(
+  "a detached process without a main thread counts",
+  async () => {
+    await using folder = await mkdtempDisposable(join(tmpdir(), "stadion-threads-"));
+    const program = join(folder.path, "game");
+    const input = `#include <pthread.h>
+    #include <stdlib.h>
+    #include <string.h>
+    #include <unistd.h>
+    pthread_t first;
+    void *play(void *heap) { pthread_join(first, 0); memset(heap, 1, 32 << 20); write(1, "\\n", 1); exit(read(0, heap, 1)); }
+    int main(void) {
+      pthread_t thread;
+      if (fork()) return 0;
+      setsid();
+      first = pthread_self();
+      pthread_create(&thread, 0, play, malloc(32 << 20));
+      pthread_exit(0);
+    }`;
+    execFileSync("cc", ["-pthread", "-o", program, "-x", "c", "-"], { input });
+    const keeper = await startRun(`${program}; cat`, "");
+    const meter = new ProcessMeter(() => false);
+    for (const isExact of [true, false]) {
+      const [reading] = await meter.sample([{ keeper, needsExact: () => isExact }]);
+      expect(reading).toMatchObject({ lacksMainThread: true, memoryBytes: expect.closeTo(32 * MIB, -7) });
+    }
+  },
+);
 
 linux("a wrapper does not count, but its game does", async () => {
   const script = `${HOLD} system $^X, "-e", q{${HOLD} ${WAIT}}`;

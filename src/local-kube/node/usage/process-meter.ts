@@ -21,6 +21,8 @@ export interface Reading {
   readonly cpuMs: number;
   /** True if the run is older than the meter. */
   readonly wasAdopted: boolean;
+  /** True if the main thread of one of its processes has exited. */
+  readonly lacksMainThread: boolean;
   readonly pids: readonly number[];
 }
 
@@ -59,6 +61,7 @@ interface Counted {
   /** By process ID. */
   readonly bytes: ReadonlyMap<number, number>;
   readonly total: number;
+  readonly lacksMainThread: boolean;
   readonly estimate: number;
   /** Higher for a run whose estimate is less certain. */
   readonly doubt: number;
@@ -91,6 +94,7 @@ export class ProcessMeter implements Meter {
       memoryBytes: exact.get(each) ?? each.estimate,
       cpuMs: each.tracked.totalTicks * MS_PER_TICK,
       wasAdopted: Number(each.run.keeper.startTime) < this.#since,
+      lacksMainThread: each.lacksMainThread,
       pids: [...each.bytes.keys()],
     }));
   }
@@ -99,6 +103,7 @@ export class ProcessMeter implements Meter {
     const tracked: Tracked = this.#tracked.get(keyOf(run)) ?? { members: new Map(), lastTicks: 0, totalTicks: 0 };
     const [members, bytes] = [new Map<number, Member>(), new Map<number, number>()];
     let ticks = 0;
+    let lacksMainThread = false;
     for (const pid of pids) {
       const [stat, known] = [readStat(pid), tracked.members.get(pid)];
       if (!stat || (known && known.startTime !== stat.startTime)) {
@@ -110,6 +115,7 @@ export class ProcessMeter implements Meter {
       members.set(pid, { startTime, stackAddress, isStadion });
       if (isStadion) continue;
       ticks += stat.cpuTicks;
+      lacksMainThread ||= stat.state === "Z" && !stat.hasExited;
       bytes.set(pid, countedBytes(pid));
     }
     // The sum falls when a process exits whose parent is not counted.
@@ -117,7 +123,7 @@ export class ProcessMeter implements Meter {
     tracked.lastTicks = ticks;
     tracked.members = members;
     const total = sum(bytes.values());
-    return { run, tracked, bytes, total, ...this.#estimate(tracked, bytes, total) };
+    return { run, tracked, bytes, total, lacksMainThread, ...this.#estimate(tracked, bytes, total) };
   }
 
   #isStadion(pid: number): boolean {

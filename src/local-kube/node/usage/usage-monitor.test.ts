@@ -8,7 +8,7 @@ import { type Overrun, SAMPLE_MS, UsageMonitor } from "./usage-monitor.ts";
 const MIB = 2 ** 20;
 
 /** One game with a limit of 100Mi, on a host with 8 GiB. */
-function rig({ isEnforced = true, wasAdopted = false } = {}) {
+function rig({ isEnforced = true, wasAdopted = false, lacksMainThread = false, countsThreads = true } = {}) {
   const clock = new FakeClock(0);
   const pod: Pod = {
     apiVersion: "v1",
@@ -27,14 +27,20 @@ function rig({ isEnforced = true, wasAdopted = false } = {}) {
   const calls = {
     stopFor: vi.fn(async (_: Overrun) => {}),
     preferToKill: vi.fn(),
+    claim: vi.fn(),
     killForMemory: vi.fn(),
     aboveMemoryLimit: vi.fn(),
   };
-  const processOf = () => ({ keeper: { pid: 10, startTime: "1" }, run: undefined });
+  const processOf = () => ({
+    keeper: { pid: 10, startTime: "1" },
+    run: undefined,
+    countsThreads: () => countsThreads,
+    claim: calls.claim,
+  });
   const monitor = new UsageMonitor({
     ...calls,
     workers: () => [{ ...calls, pod, views, isHandler: () => false, processOf }],
-    meter: { sample: async () => [{ ...now, wasAdopted, pids: [11] }] },
+    meter: { sample: async () => [{ ...now, wasAdopted, lacksMainThread, pids: [11] }] },
     readHost: () => ({ totalBytes: 8192 * MIB, availableBytes: now.availableBytes }),
     isEnforced: () => isEnforced,
     events: calls,
@@ -60,6 +66,26 @@ test("only two samples in a row stop a game, once", async () => {
   expect(aboveMemoryLimit).toHaveBeenCalledOnce();
   expect(preferToKill).toHaveBeenLastCalledWith([11], true);
   expect(killForMemory).not.toHaveBeenCalled();
+});
+
+test("a stop takes every counted process with it, and has the usage and the limit", async () => {
+  const { sample, stopFor, claim } = rig();
+  await sample(150);
+  expect(claim).not.toHaveBeenCalled();
+  await sample(160);
+  expect(claim).toHaveBeenCalledWith([11]);
+  expect(stopFor.mock.lastCall?.[0]).toMatchObject({ memoryBytes: 160 * MIB, limitBytes: 100 * MIB });
+});
+
+test.for([
+  ["without a main thread", { lacksMainThread: true }, 1],
+  ["without a main thread, from 0.13.0", { lacksMainThread: true, countsThreads: false }, 0],
+  ["with its main thread, from 0.13.0", { countsThreads: false }, 1],
+] as const)("a game %s is measured, and its stops are counted", async ([, run, stops]) => {
+  const { sample, stopFor, monitor } = rig({ wasAdopted: true, ...run });
+  await sample(150, 150, 150);
+  expect(monitor.last?.containers[0]?.memoryBytes).toBe(150 * MIB);
+  expect(stopFor).toHaveBeenCalledTimes(stops);
 });
 
 test("the next run does not inherit a sample", async () => {
@@ -111,12 +137,13 @@ test("a failed write is repeated, and a game that has recovered meanwhile is lef
 });
 
 test("a game that is already stopping is not stopped again, but can still be killed", async () => {
-  const { sample, now, runAs, stopFor, killForMemory } = rig();
+  const { sample, now, runAs, stopFor, killForMemory, claim } = rig();
   runAs("first", { since: 0, graceMs: 60_000, killed: false });
   await sample(300, 300, 300);
-  expect(killForMemory).not.toHaveBeenCalled();
+  for (const call of [claim, killForMemory]) expect(call).not.toHaveBeenCalled();
   now.availableBytes = MIB;
   await sample(300);
+  expect(claim).toHaveBeenCalledWith([11]);
   expect(stopFor).not.toHaveBeenCalled();
   expect(killForMemory).toHaveBeenCalledExactlyOnceWith("game", true);
 });

@@ -35,6 +35,8 @@ export interface Overrun {
   readonly pod: Pod;
   /** As the SDK server counts runs. */
   readonly run: number;
+  readonly memoryBytes: number;
+  readonly limitBytes: number;
   /** False once the run is stopping, has ended, or is back below its limit. */
   readonly lasts: () => boolean;
 }
@@ -169,7 +171,9 @@ export class UsageMonitor implements Runnable {
     const { memoryBytes, cpuMs, wasAdopted } = reading;
     const { cpuMs: earlierMs = wasAdopted ? cpuMs : 0, peakBytes = 0 } = history.usage ?? {};
     history.usage = { run, cpuMs, ...(!wasAdopted && { peakBytes: Math.max(peakBytes, memoryBytes) }) };
-    if (limit) this.#judge(target, limit, reading, host);
+    // An upgrade must stop no game for memory that the agent which started it could not see.
+    if (reading.lacksMainThread && limit?.isEnforced && !target.process?.countsThreads()) history.excess = NO_EXCESS;
+    else if (limit) this.#judge(target, limit, reading, host);
     const exceeds = limit && isAbove(history.excess) && { exceeds: limit };
     return { ...names, cpuCores: (cpuMs - earlierMs) / windowMs, memoryBytes, ...exceeds };
   }
@@ -190,20 +194,22 @@ export class UsageMonitor implements Runnable {
     const state = stateOf(target);
     if (!limit.isEnforced || !state || state.stopping?.killed) return;
     preferToKill(pids, true);
-    if (!history.stop && !state.stopping) this.#stop(target);
+    if (!history.stop && !state.stopping) this.#stop(target, { memoryBytes, limitBytes: limit.limitBytes });
+    if (history.stop) target.process?.claim(pids);
     // A stop that has begun has a cause of its own.
     const isStored = history.stop === "stored" || !!state.stopping;
     if (!mustKill(history.excess, limit, host, isStored)) return;
     log.warn({ pod: worker.pod.metadata.name, memoryBytes }, "Killing a game at twice its memory limit");
     events.aboveMemoryLimit(worker.pod, `${uses}. It is killed, because the host is low on memory`);
+    target.process?.claim(pids);
     worker.killForMemory(container, isStored);
   }
 
-  #stop(target: Target): void {
+  #stop(target: Target, figures: Pick<Overrun, "memoryBytes" | "limitBytes">): void {
     const { worker, run, history } = target;
     const lasts = (): boolean => isAbove(history.excess) && !!stateOf(target) && !stateOf(target)?.stopping;
     history.stop = "asked";
-    this.#options.stopFor({ pod: worker.pod, run, lasts }).then(
+    this.#options.stopFor({ pod: worker.pod, run, lasts, ...figures }).then(
       () => {
         history.stop = lasts() ? "stored" : undefined;
       },
