@@ -5,9 +5,14 @@ export const MAX_MEMORY_BYTES = 128 * 1024 * 1024;
 const PAGE_BYTES = 64 * 1024;
 const MAX_TABLES = 8;
 const MAX_TABLE_ENTRIES = 250_000;
+/**
+ * For a function's locals times its bytes. The compiler copies the locals' state for each block, which takes up to 4 bytes for each unit.
+ * It also copies the operand stack, which this does not bound, because ordinary functions are large enough to fill that.
+ */
+const MAX_FUNCTION_COST = 100_000_000;
 
 const HEADER = Buffer.from([0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0]);
-const SECTION = { type: 1, table: 4, memory: 5, tag: 13 };
+const SECTION = { type: 1, table: 4, memory: 5, code: 10, tag: 13 };
 const FUNCTION_TYPE = 0x60;
 /** These types are followed by the index of another. */
 const TYPED_REFERENCES = [0x63, 0x64];
@@ -17,6 +22,7 @@ const HAS_MAXIMUM = 1;
 /** These keep the main thread's work small. */
 const MAX_SECTIONS = 1000;
 const MAX_TYPES = 100_000;
+const MAX_FUNCTIONS = 1_000_000;
 
 /** It quotes no byte, because the download may be any private document. */
 export const notAModule = (): PluginError => new PluginError("the download is not a valid WebAssembly 2.0 module");
@@ -40,6 +46,7 @@ function limitSection(id: number, content: Uint8Array): Uint8Array {
   // Exceptions would be allocated outside the module's memory.
   if (id === SECTION.tag) throw notAModule();
   if (id === SECTION.type) requireFunctionTypes(reader);
+  if (id === SECTION.code) requireCheapFunctions(reader);
   if (id !== SECTION.table && id !== SECTION.memory) return content;
   const count = reader.unsigned();
   if (count > (id === SECTION.table ? MAX_TABLES : 1))
@@ -65,6 +72,24 @@ function requireFunctionTypes(reader: Reader): void {
     if (reader.byte() !== FUNCTION_TYPE) throw notAModule();
     readValueTypes();
     readValueTypes();
+  }
+}
+
+function requireCheapFunctions(reader: Reader): void {
+  const count = reader.unsigned();
+  if (count > MAX_FUNCTIONS) throw notAModule();
+  for (let left = count; left > 0; left--) {
+    const size = reader.unsigned();
+    const body = new Reader(reader.bytes(size));
+    let locals = 0;
+    for (let groups = body.unsigned(); groups > 0; groups--) {
+      locals += body.unsigned();
+      if (TYPED_REFERENCES.includes(body.byte())) body.unsigned();
+    }
+    if (locals * size > MAX_FUNCTION_COST)
+      throw new PluginError(
+        `a function has ${locals} locals and ${size} bytes, but their product may be at most ${MAX_FUNCTION_COST}. Build it with optimizations`,
+      );
   }
 }
 
