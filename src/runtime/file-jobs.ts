@@ -6,7 +6,7 @@
  */
 import { once } from "node:events";
 import { promises } from "node:fs";
-import { join } from "node:path";
+import { sep } from "node:path";
 import { Worker } from "node:worker_threads";
 import { Semaphore } from "./semaphore.ts";
 
@@ -24,9 +24,12 @@ const CALLS = [
   "utimes",
 ] as const;
 
-export type FileCalls = Pick<typeof promises, (typeof CALLS)[number]> & { readonly join: typeof join };
+export type FileCalls = Pick<typeof promises, (typeof CALLS)[number]> & { readonly sep: string };
 
-/** It must refer to nothing outside itself, except globals. Its input and result are cloned. */
+/**
+ * It must refer to nothing outside itself, except globals. Its input and result are cloned.
+ * It joins paths with `sep`, because `path.join` costs about as much as a file call.
+ */
 type FileJob<I, R> = (files: FileCalls, input: I) => Promise<R>;
 
 /** Enough for an ordinary Pod's folders, so that a cluster without large trees never starts a worker. */
@@ -40,8 +43,8 @@ let idle: { readonly worker: Worker; readonly timer: NodeJS.Timeout } | undefine
 
 /** An error ends the worker, because only that keeps the error's `code`. */
 const WORKER = `
-  const [fs, { join }, vm, { parentPort }] = ["fs", "path", "vm", "worker_threads"].map((name) => require("node:" + name));
-  const [files, jobs] = [{ join }, {}];
+  const [fs, { sep }, vm, { parentPort }] = ["fs", "path", "vm", "worker_threads"].map((name) => require("node:" + name));
+  const [files, jobs] = [{ sep }, {}];
   for (const name of ${JSON.stringify(CALLS)}) {
     const call = fs[name + "Sync"];
     files[name] = async (...args) => call(...args);
@@ -53,7 +56,7 @@ const WORKER = `
     ),
   );`;
 
-export const runInThisThread = <I, R>(job: FileJob<I, R>, input: I): Promise<R> => job({ ...promises, join }, input);
+export const runInThisThread = <I, R>(job: FileJob<I, R>, input: I): Promise<R> => job({ ...promises, sep }, input);
 
 /** Starts a job in this thread, and again in a worker if it turns out to be large. So it must be safe to repeat. */
 export async function runFileJob<I, R>(job: FileJob<I, R>, input: I): Promise<R> {
@@ -62,11 +65,14 @@ export async function runFileJob<I, R>(job: FileJob<I, R>, input: I): Promise<R>
     name,
     async (...args: unknown[]) => {
       if (--left < 0) throw new RangeError("too many calls");
-      return Reflect.apply(promises[name], promises, args);
+      const result: unknown = await Reflect.apply(promises[name], promises, args);
+      // Each entry of a folder takes a call.
+      if (Array.isArray(result) && result.length > left) left = 0;
+      return result;
     },
   ]);
   try {
-    return await job({ ...Object.fromEntries(counted), join }, input);
+    return await job({ ...Object.fromEntries(counted), sep }, input);
   } catch (error) {
     if (left >= 0) throw error;
     return runInWorker(job, input);

@@ -47,18 +47,18 @@ export function inside(folder: string, path: string): string | undefined {
 
 /** Sorted, with each folder before its entries. Sockets, pipes and devices are left out, and so are the `skipped` names and absolute paths. */
 export const listTree = (root: string, skipped: readonly (string | undefined)[] = []): Promise<TreeEntry[]> =>
-  runFileJob(listEntries, { root, skipped });
+  runFileJob(listEntries, { root: join(root, sep), skipped });
 
-/** A file job. */
+/** A file job. `root` ends with a separator. */
 async function listEntries(
-  { join, lstat, readdir, readlink }: FileCalls,
+  { lstat, readdir, readlink, sep }: FileCalls,
   { root, skipped }: { readonly root: string; readonly skipped: readonly (string | undefined)[] },
 ): Promise<TreeEntry[]> {
   const entries: TreeEntry[] = [];
-  const visit = async (folder: string): Promise<void> => {
-    for (const name of (await readdir(join(root, folder))).sort()) {
-      const path = join(folder, name);
-      const file = join(root, path);
+  const visit = async (prefix: string): Promise<void> => {
+    for (const name of (await readdir(root + prefix)).sort()) {
+      const path = prefix + name;
+      const file = root + path;
       if (skipped.includes(file) || skipped.includes(name)) continue;
       const stats = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
         // Node.js has replaced the bytes that it could not decode.
@@ -67,13 +67,14 @@ async function listEntries(
           cause,
         });
       });
-      const entry = { path, mode: stats.mode & 0o777, size: 0, mtimeMs: 0, ctimeMs: 0 };
-      if (stats.isFile())
-        entries.push({ ...entry, kind: "file", size: stats.size, mtimeMs: stats.mtimeMs, ctimeMs: stats.ctimeMs });
+      const { size, mtimeMs, ctimeMs } = stats;
+      const mode = stats.mode & 0o777;
+      const entry = { path, mode, size: 0, mtimeMs: 0, ctimeMs: 0 };
+      if (stats.isFile()) entries.push({ path, mode, size, mtimeMs, ctimeMs, kind: "file" });
       else if (stats.isSymbolicLink()) entries.push({ ...entry, kind: "link", target: await readlink(file) });
       else if (stats.isDirectory()) {
         entries.push({ ...entry, kind: "folder" });
-        await visit(path);
+        await visit(path + sep);
       }
     }
   };
@@ -137,10 +138,10 @@ interface Copy extends Pick<CopyOptions, "owner"> {
 /** A file job. */
 async function createEntries(files: FileCalls, { from, to, entries, flags, left, owner }: Copy): Promise<void> {
   for (const { path, kind, mode, size, mtimeMs, target = "" } of entries) {
-    const file = files.join(to, path);
+    const file = to + files.sep + path;
     if (kind === "folder") await files.mkdir(file, { mode: mode | 0o700 });
     else if (kind === "link") await files.symlink(target, file);
-    else await files.copyFile(files.join(from, path), file, flags);
+    else await files.copyFile(from + files.sep + path, file, flags);
     const time = new Date(mtimeMs);
     if (kind === "file") await files.utimes(file, time, time);
     if (owner) await files.lchown(file, owner.uid, owner.gid);

@@ -24,15 +24,26 @@ export async function removeTree(path: string, run: typeof runFileJob = runFileJ
 
 /** A file job, which returns the mount points. */
 async function removeEntries(
-  { chmod, join, lstat, readdir, rmdir, unlink }: FileCalls,
+  { chmod, lstat, readdir, rmdir, sep, unlink }: FileCalls,
   path: string,
 ): Promise<string[]> {
   const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException).code;
   const ignoreMissing = (error: unknown): void => {
     if (codeOf(error) !== "ENOENT") throw error;
   };
-  const [mounts, separator] = [[] as string[], Buffer.from(join("/"))];
-  const remove = async (entry: Buffer, isFolder: boolean): Promise<void> => {
+  const mounts: string[] = [];
+  const childrenOf = async (folder: string | Buffer): Promise<(readonly [string | Buffer, isFolder: boolean])[]> => {
+    const named = typeof folder === "string" ? await readdir(folder, { withFileTypes: true }) : undefined;
+    if (named?.every(({ name }) => !name.includes("\uFFFD")))
+      return named.map((child) => [folder + sep + child.name, child.isDirectory()]);
+    // A game may have used a name that is not UTF-8. Bytes are slower than text.
+    const children = await readdir(folder, { encoding: "buffer", withFileTypes: true });
+    return children.map((child) => [
+      Buffer.concat([Buffer.from(folder), Buffer.from(sep), child.name]),
+      child.isDirectory(),
+    ]);
+  };
+  const remove = async (entry: string | Buffer, isFolder: boolean): Promise<void> => {
     try {
       return await (isFolder ? rmdir(entry) : unlink(entry));
     } catch (error) {
@@ -42,13 +53,12 @@ async function removeEntries(
     }
     const known = mounts.length;
     if (((await lstat(entry)).mode & 0o700) !== 0o700) await chmod(entry, 0o700);
-    // As bytes, because a game may have used a name that is not UTF-8.
-    for (const child of await readdir(entry, { encoding: "buffer", withFileTypes: true }))
-      await remove(Buffer.concat([entry, separator, child.name]), child.isDirectory()).catch(ignoreMissing);
+    for (const [child, isChildFolder] of await childrenOf(entry))
+      await remove(child, isChildFolder).catch(ignoreMissing);
     if (mounts.length === known) await rmdir(entry);
   };
   await lstat(path)
-    .then((stats) => remove(Buffer.from(path), stats.isDirectory()))
+    .then((stats) => remove(path, stats.isDirectory()))
     .catch(ignoreMissing);
   return mounts;
 }

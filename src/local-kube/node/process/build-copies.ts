@@ -86,19 +86,19 @@ export async function changedFiles(scratch: string): Promise<ChangedFile[]> {
 
 /** A file job. */
 async function findChanged(
-  { join, lstat, readdir }: FileCalls,
+  { lstat, readdir, sep }: FileCalls,
   { copy, device, copiedAt }: { readonly copy: string; readonly device: number; readonly copiedAt: number },
 ): Promise<ChangedFile[]> {
   const skipUnreadable = (error: NodeJS.ErrnoException): undefined => {
     if (!error.syscall) throw error;
   };
   const found: ChangedFile[] = [];
-  const visit = async (folder: string): Promise<void> => {
-    for (const name of (await readdir(join(copy, folder)).catch(skipUnreadable)) ?? []) {
-      const path = join(folder, name);
-      const file = join(copy, path);
+  const visit = async (prefix: string): Promise<void> => {
+    for (const name of (await readdir(copy + sep + prefix).catch(skipUnreadable)) ?? []) {
+      const path = prefix + name;
+      const file = copy + sep + path;
       const stats = await lstat(file).catch(skipUnreadable);
-      if (stats?.isDirectory() && stats.dev === device) await visit(path);
+      if (stats?.isDirectory() && stats.dev === device) await visit(path + sep);
       if (!stats?.isFile()) continue;
       const { dev, size, blocks, ctimeMs, mtimeMs, birthtimeMs } = stats;
       // A copied file has the modification time of its original, which can be in the future. An unpacked one can have any.
