@@ -13,7 +13,7 @@ test("--help lists the commands in groups with examples, and exits with 0", asyn
   const { code, out, err } = await typed("--help");
   expect({ code, err }).toEqual({ code: 0, err: "" });
   const groups = [...out.matchAll(/^(\S.*):$/gm)].map(([, title]) => title);
-  expect(groups).toEqual(["Options", "Cluster", "Game servers", "Objects", "Help", "Examples"]);
+  expect(groups).toEqual(["Options", "Cluster", "Game servers", "Objects", "Advanced", "Help", "Examples"]);
   expect(out).toContain("stadion run --replicas 3 -- ./MyServer --port '$(PORT)'");
   expect(await typed("--version")).toMatchObject({ code: 0, out: "1.2.3" });
 });

@@ -92,14 +92,11 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     backup: async () => (await import("./commands/backup.ts")).addBackup,
     restore: async () => (await import("./commands/backup.ts")).addRestore,
     token: async () => (await import("./commands/token.ts")).addToken,
-    migrate: async () => (await import("./commands/migrate.ts")).addMigrate,
   },
   "Game servers:": {
     init: async () => (await import("./commands/init.ts")).addInit,
     run: async () => (await import("./commands/run.ts")).addRun,
     dev: async () => (await import("./commands/dev.ts")).addDev,
-    wrap: async () => (await import("./commands/wrap.ts")).addWrap,
-    "sdk-server": async () => (await import("./commands/sdk-server.ts")).addSdkServer,
     rollout: async () => (await import("./commands/rollout.ts")).addRollout,
     allocate: async () => (await import("./commands/allocate.ts")).addAllocate,
     match: async () => (await import("./commands/match.ts")).addMatch,
@@ -109,9 +106,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     send: async () => (await import("./commands/send.ts")).addSend,
     exec: async () => (await import("./commands/exec.ts")).addExec,
     why: async () => (await import("./commands/why.ts")).addWhy,
-    "pause-health": async () => (await import("./commands/pause-health.ts")).addPauseHealth,
     images: async () => (await import("./commands/images.ts")).addImages,
-    simulate: async () => (await import("./commands/simulate.ts")).addSimulate,
   },
   "Objects:": {
     get: async () => (await import("./commands/get.ts")).addGet,
@@ -120,6 +115,13 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     apply: async () => (await import("./commands/apply.ts")).addApply,
     delete: async () => (await import("./commands/delete.ts")).addDelete,
     scale: async () => (await import("./commands/scale.ts")).addScale,
+  },
+  "Advanced:": {
+    wrap: async () => (await import("./commands/wrap.ts")).addWrap,
+    "sdk-server": async () => (await import("./commands/sdk-server.ts")).addSdkServer,
+    "pause-health": async () => (await import("./commands/pause-health.ts")).addPauseHealth,
+    simulate: async () => (await import("./commands/simulate.ts")).addSimulate,
+    migrate: async () => (await import("./commands/migrate.ts")).addMigrate,
   },
   "Help:": {
     completion: async () => (await import("./commands/completion.ts")).addCompletion,
