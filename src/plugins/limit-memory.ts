@@ -9,7 +9,7 @@ const MAX_TABLE_ENTRIES = 250_000;
  * For a function's locals times its bytes. The compiler copies the locals' state for each block, which takes up to 4 bytes for each unit.
  * It also copies the operand stack, which this does not bound, because ordinary functions are large enough to fill that.
  */
-const MAX_FUNCTION_COST = 100_000_000;
+export const MAX_FUNCTION_COST = 100_000_000;
 
 const HEADER = Buffer.from([0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0]);
 const SECTION = { type: 1, table: 4, memory: 5, code: 10, tag: 13 };

@@ -52,6 +52,7 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["`latencies[].region`", `${count(placement.MAX_REGION_LENGTH)} characters`],
     ["`maxLatencyMs`", count(request.MAX_LATENCY_MS)],
     ["Download of a Wasm plugin", "As for [autoscalers](#autoscalers)"],
+    ["Function of a Wasm plugin", `${count(memory.MAX_FUNCTION_COST)}, as its locals times its bytes`],
     [
       "Call of a Wasm plugin",
       `${time(request.PLUGIN_TIMEOUT_MS)}, ${size(memory.MAX_MEMORY_BYTES)} of its own memory, ${size(extism.MAX_BYTES)} of host memory, ${size(request.MAX_PLUGIN_OUTPUT_BYTES)} of output`,
