@@ -18,9 +18,23 @@ import { unusable } from "./connection.ts";
 
 /** A suspended supervisor accepts connections, but never responds. */
 const GREETING_TIMEOUT_MS = 10_000;
+/** More than a line with the token needs. */
+const MAX_LINE_BYTES = 1024;
 
 const stopSocket = (dataDir: string): string => join(resolve(dataDir), "stop.sock");
 const choice = (keepServers: boolean): string => (keepServers ? "keep\n" : "end\n");
+
+/** Calls `take` with the client's next line and its line break. A client sends nothing more until it has a reply. */
+function onNextLine(client: Socket, take: (line: string) => unknown): void {
+  let line = "";
+  const add = (bytes: Buffer): void => {
+    line += bytes.toString("latin1");
+    if (!line.includes("\n") && line.length < MAX_LINE_BYTES) return;
+    client.off("data", add);
+    take(line);
+  };
+  client.on("data", add);
+}
 
 async function hasToken(line: string, dataDir: string): Promise<boolean> {
   const token = await socketToken(stopSocket(dataDir));
@@ -49,8 +63,7 @@ export async function listenForStop(dataDir: string, keepByDefault: boolean, clo
     clients.add(client);
     client.on("close", () => clients.delete(client));
     client.write(choice(keepServers));
-    client.once("data", (data) => {
-      const text = data.toString();
+    onNextLine(client, (text) => {
       if (text !== choice(true) && text !== choice(false)) return void client.destroy();
       if (!requested.signal.aborted && !isClosed) keepServers = text === choice(true);
       requested.abort(new Error("stopped by stadion stop"));
@@ -62,8 +75,8 @@ export async function listenForStop(dataDir: string, keepByDefault: boolean, clo
     unauthenticated.add(client);
     const cancel = clock.after(GREETING_TIMEOUT_MS, () => unauthenticated.has(client) && client.destroy());
     client.on("close", cancel).on("close", () => unauthenticated.delete(client));
-    client.once("data", async (data) => {
-      if (!(await hasToken(data.toString(), dataDir))) client.end("unauthorized\n", () => client.destroy());
+    onNextLine(client, async (line) => {
+      if (!(await hasToken(line, dataDir))) client.end("unauthorized\n", () => client.destroy());
       else if (unauthenticated.delete(client)) serve(client);
     });
   });

@@ -6,8 +6,8 @@ import type { Clock } from "#runtime/clock.ts";
 /** The parameters of SGR that set or reset a colour or its intensity. Others can hide text. */
 const PARAMETER = String.raw`(?:[34]8;5;\d{1,3}|[34]8;2(?:;\d{1,3}){3}|0?[012]|22|[349][0-79]|10[0-7])`;
 const COLOUR = new RegExp(String.raw`(\x1b\[(?=[\d;]{0,64}m)(?:${PARAMETER}(?:;${PARAMETER})*)?m)`);
-// biome-ignore lint/suspicious/noControlCharactersInRegex: matches the start of a colour sequence or of CRLF
-const UNFINISHED = /\x1b(?:\[[\d;]{0,64})?$|\r$/;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matches the start of a colour sequence, and returns that may end a line
+const UNFINISHED = /\r{0,64}\x1b(?:\[[\d;]{0,64})?$|\r{1,64}$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: matches the sequences that erase a line
 const ERASE = /\x1b\[[012]?K/g;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: matches the moves to the start of a line

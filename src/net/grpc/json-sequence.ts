@@ -17,6 +17,9 @@ export async function* jsonObjects(
   let depth = 0;
   let quoted = false;
   let escaped = false;
+  const checkSize = (size: number): void => {
+    if (size > limit) throw new RpcError("ResourceExhausted", `a request message exceeds ${limit} bytes`);
+  };
   try {
     for await (const chunk of chunks) {
       let start = 0;
@@ -33,13 +36,14 @@ export async function* jsonObjects(
             throw new RpcError("InvalidArgument", "the request body must be a sequence of JSON objects");
         } else if (byte === 0x22) quoted = true;
         else if (byte === 0x7d && --depth === 0) {
+          checkSize(begun.size + at + 1 - start);
           yield Buffer.concat([begun.bytes, chunk.subarray(start, at + 1)]).toString("utf8");
           begun.clear();
         }
       }
       if (depth === 0) continue;
       begun.add(chunk.subarray(start), limit);
-      if (begun.size > limit) throw new RpcError("ResourceExhausted", `a request message exceeds ${limit} bytes`);
+      checkSize(begun.size);
     }
   } finally {
     begun.clear();

@@ -23,7 +23,7 @@ export async function* readText(file: string, signal: AbortSignal): AsyncGenerat
     decoder ??= new TextDecoder(encodingOf(bytes));
     const decoded: string = decoder.decode(bytes, { stream: true });
     const text = decoded.slice(afterReturn && decoded.startsWith("\n") ? 1 : 0).replace(/\r\n?/g, "\n");
-    afterReturn = decoded.endsWith("\r");
+    if (decoded) afterReturn = decoded.endsWith("\r");
     if (text.includes("\0")) throw new TraceError("the file is not text: export the trace as CSV");
     checkLines(text);
     yield text;
