@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"errors"
+	"io"
 	"os"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,7 @@ func openConsole() *console {
 		return nil
 	}
 	opened := &console{ended: make(chan struct{})}
-	go opened.copyLines()
+	go opened.copyLines(os.Stdin)
 	return opened
 }
 
@@ -43,9 +44,9 @@ func (c *console) connect(game *game) {
 }
 
 // copyLines waits while the game does not read, which holds up the sender.
-func (c *console) copyLines() {
+func (c *console) copyLines(input io.Reader) {
 	defer close(c.ended)
-	lines := bufio.NewReader(os.Stdin)
+	lines := bufio.NewReader(input)
 	var droppedAt time.Time
 	for {
 		if _, err := lines.Peek(1); err != nil {

@@ -3,6 +3,7 @@ import { expect } from "vitest";
 import { readMatch } from "#rules/match/read.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
+import { splittingProxy, WIDE_TEXT } from "#tests/properties/chunking.ts";
 import { arenaServer, Cluster, latencies, POLL } from "../clusters.ts";
 import type { Request } from "../driver.ts";
 import type { Scenarios } from "../scenarios.ts";
@@ -42,6 +43,14 @@ export const REQUESTS: Scenarios = {
       addresses,
       counters: { gold: { count: "9007199254740995", capacity: "9223372036854775807" } },
     });
+  },
+
+  async "reads a response that arrives in pieces, also inside a character"(open) {
+    const lists = { players: { values: [WIDE_TEXT], capacity: 2n } };
+    const cluster = await Cluster.open(arenaServer("a", { lists }));
+    const port = await splittingProxy(Number(new URL(await cluster.serve()).port), 1);
+    const client = await open({ url: `http://127.0.0.1:${port}` });
+    expect(await client.allocate()).toMatchObject({ name: "a", lists: { players: { values: [WIDE_TEXT] } } });
   },
 
   async "passes selectors, priorities and changes"(open) {

@@ -129,7 +129,7 @@ async function writeLines(live: LiveContainer, { input, closed }: Pick<Channels,
 }
 
 /** An unfinished last line gets a line break, or is dropped if the connection was lost. */
-async function* linesOf(input: Readable, closed: AbortSignal): AsyncGenerator<Buffer> {
+export async function* linesOf(input: Readable, closed: AbortSignal): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0);
   for await (const chunk of input) {
     rest = Buffer.concat([rest, chunk]);
