@@ -30,6 +30,11 @@ export class SortedList<T> {
     return undefined;
   }
 
+  /** All items in order. The list must not change meanwhile. */
+  *values(): Generator<T, undefined> {
+    for (const chunk of this.#chunks) yield* chunk;
+  }
+
   /** The items that sort after `start`, which need not be in the list. The list must not change meanwhile. */
   *after(start: T): Generator<T> {
     const { chunkIndex, index } = this.#locate(start);

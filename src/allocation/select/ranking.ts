@@ -39,6 +39,15 @@ export interface Candidate extends Ranked, NodeServerCounts {
   readonly group: Group;
 }
 
+/** A server that may be the next in order, and what follows it. */
+interface Cursor {
+  readonly candidate: Candidate;
+  /** The later servers of its group. */
+  readonly servers: Iterator<Ranked, undefined>;
+  /** The later groups of its ranking. Only a group's first server has them. */
+  readonly heads?: Iterator<Candidate, undefined>;
+}
+
 /** Sorts after every known node. */
 const UNKNOWN_NODE: NodeServerCounts = { allocated: -1, ready: -1 };
 
@@ -106,6 +115,29 @@ export class Ranking {
       return false;
     });
     return best;
+  }
+
+  /** Yields the servers of rankings with the same preference, best first. The rankings must not change meanwhile. */
+  static *inOrder(rankings: readonly Ranking[]): Generator<GameServer, undefined> {
+    const [first] = rankings;
+    if (!first) return;
+    const cursors = new SortedList<Cursor>((a, b) => first.compare(a.candidate, b.candidate));
+    const openNextGroup = (heads: Iterator<Candidate, undefined>): void => {
+      const head = heads.next().value;
+      if (head) cursors.add({ candidate: head, servers: head.group.servers.values().drop(1), heads });
+    };
+    for (const ranking of rankings) {
+      for (const group of ranking.#changed) ranking.#sort(group);
+      openNextGroup(ranking.#heads.values());
+    }
+    for (let cursor = cursors.first; cursor; cursor = cursors.first) {
+      const { candidate, servers, heads } = cursor;
+      yield candidate.server;
+      cursors.delete(cursor);
+      const next = servers.next().value;
+      if (next) cursors.add({ candidate: { ...candidate, server: next.server, tie: next.tie }, servers });
+      if (heads) openNextGroup(heads);
+    }
   }
 
   compare(a: Candidate, b: Candidate): number {

@@ -5,12 +5,13 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
+import { ELIGIBILITY } from "#rules/gameserver/eligibility.ts";
 import { comparePriorities } from "#rules/gameserver/priorities.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { cases } from "#tests/random-cases.ts";
 import { CandidateIndex } from "./candidate-index.ts";
-import { compileSelectors, select } from "./select.ts";
+import { compileSelectors, select, selectInOrder } from "./select.ts";
 import { TieBreaker } from "./tie-breaker.ts";
 
 const gates = featureGates();
@@ -103,9 +104,13 @@ test("selects the same server as sorting all servers would", async () => {
         for (const each of [...compiled, ...compiled]) {
           const found = select(each, index, () => true, seededRandom(seed));
           const matching = [...remaining].filter(each.matches);
-          if (scheduling === "Distributed" && priorities.length === 0)
-            expect(matching.length === 0 ? [undefined] : matching).toContain(found);
-          else expect(found).toBe(matching.toSorted(compare)[0]);
+          const inOrder = [...selectInOrder(each, index, () => true, seededRandom(seed), ELIGIBILITY.normal)];
+          expect(found).toBe(inOrder[0]);
+          const isRandom = scheduling === "Distributed" && priorities.length === 0;
+          const names = (list: readonly GameServer[]) => list.map(({ metadata }) => metadata.name);
+          expect(names(isRandom ? [...new Set(inOrder)].sort(compare) : inOrder)).toEqual(
+            names(matching.sort(compare)),
+          );
           if (!found) continue;
           remaining.delete(found);
           index.remove(found);

@@ -76,6 +76,10 @@ export function compileSelectors(
   });
 }
 
+/** Distributed scheduling without priorities has no order. */
+const isRandom = ({ preference }: CompiledSelector): boolean =>
+  !preference.packed && preference.priorities.length === 0;
+
 /** The best server of one eligibility that matches the selector and is `usable`. Distributed scheduling without priorities picks one at random. */
 export function select(
   selector: CompiledSelector,
@@ -84,43 +88,55 @@ export function select(
   random: () => number,
   eligibility: Eligibility = ELIGIBILITY.normal,
 ): GameServer | undefined {
-  const { preference } = selector;
-  const isRandom = !preference.packed && preference.priorities.length === 0;
-  const few = index.few(selector);
-  if (few) {
-    const matching = [...few].filter(
-      (server) => index.eligibilityOf(server) === eligibility && selector.matches(server) && usable(server),
-    );
-    if (matching.length < 2) return matching[0];
-    if (isRandom) return matching[Math.floor(random() * matching.length)];
-    const ranking = new Ranking(preference, index.context);
-    for (const server of matching) ranking.add(server);
-    return ranking.best(() => true, undefined)?.server;
-  }
-  const buckets = index.buckets(selector, eligibility);
-  if (isRandom) return atRandom(selector, buckets, usable, random);
+  if (isRandom(selector) || index.few(selector))
+    return selectInOrder(selector, index, usable, random, eligibility).next().value;
   let best: Candidate | undefined;
-  for (const bucket of buckets)
+  for (const bucket of index.buckets(selector, eligibility))
     best = bucket.search(selector, (ranking, matches) =>
       ranking.best((server) => matches(server) && usable(server), best),
     );
   return best?.server;
 }
 
-/** Every match is equally likely. */
-function atRandom(
+/** The server that `select` returns, and then the next best ones. The index must not change meanwhile. */
+export function selectInOrder(
+  selector: CompiledSelector,
+  index: CandidateIndex,
+  usable: Matcher,
+  random: () => number,
+  eligibility: Eligibility,
+): IteratorObject<GameServer, undefined> {
+  const few = index.few(selector);
+  if (few) {
+    const matching = [...few].filter(
+      (server) => index.eligibilityOf(server) === eligibility && selector.matches(server) && usable(server),
+    );
+    if (matching.length < 2) return matching.values();
+    if (isRandom(selector)) return shuffled(matching, random);
+    const ranking = new Ranking(selector.preference, index.context);
+    for (const server of matching) ranking.add(server);
+    return Ranking.inOrder([ranking]);
+  }
+  const buckets = index.buckets(selector, eligibility);
+  if (isRandom(selector)) return atRandom(selector, buckets, usable, random);
+  const rankings = buckets.map((bucket) => bucket.search(selector, (ranking) => ranking));
+  return Ranking.inOrder(rankings).filter(both(selector.matches, usable));
+}
+
+/** Yields every match, each equally likely to come first. One may come more than once. */
+function* atRandom(
   query: Query,
   buckets: readonly Bucket[],
   usable: Matcher,
   random: () => number,
-): GameServer | undefined {
+): Generator<GameServer, undefined> {
   const total = buckets.reduce((sum, { all }) => sum + all.length, 0);
-  if (total === 0) return undefined;
+  if (total === 0) return;
   for (let tries = 0; tries < RANDOM_TRIES; tries++) {
     let position = Math.floor(random() * total);
     for (const { all } of buckets) {
       const server = all[position];
-      if (server && query.matches(server) && usable(server)) return server;
+      if (server && query.matches(server) && usable(server)) yield server;
       if (server) break;
       position -= all.length;
     }
@@ -128,5 +144,10 @@ function atRandom(
   const matching = buckets
     .flatMap((bucket) => bucket.search(query, (ranking, matches) => [...ranking.servers].filter(matches)))
     .filter(usable);
-  return matching[Math.floor(random() * matching.length)];
+  yield* shuffled(matching, random);
+}
+
+/** Takes the servers out of the array in random order. */
+function* shuffled(servers: GameServer[], random: () => number): Generator<GameServer, undefined> {
+  while (servers.length > 0) yield* servers.splice(Math.floor(random() * servers.length), 1);
 }

@@ -20,6 +20,8 @@ export class TieBreaker {
   readonly #replica: string;
   readonly #salt: number;
   readonly #lastSeen = new Map<string, number>();
+  /** A search asks about the same servers again and again, and a hash costs more than the rest of it. */
+  readonly #nameHashes = new WeakMap<GameServer, number>();
   #share = 0;
   #competingUntil = 0;
   /** The peers' allocations, decaying exponentially since `at`. */
@@ -30,8 +32,8 @@ export class TieBreaker {
     this.#salt = hash32(replica);
   }
 
-  readonly rank = ({ metadata }: GameServer): number => {
-    const name = hash32(metadata.name ?? "");
+  readonly rank = (server: GameServer): number => {
+    const name = this.#nameHashes.getOrInsertComputed(server, hashOfName);
     const isOwn = name % (this.#lastSeen.size + 1) === this.#share;
     return (Math.imul(name ^ this.#salt, 0x9e3779b1) >>> 3) + (isOwn ? 0 : FOREIGN);
   };
@@ -71,3 +73,4 @@ export class TieBreaker {
 }
 
 const hash32 = (text: string): number => Number.parseInt(hash("sha256", text).slice(0, 8), 16);
+const hashOfName = ({ metadata }: GameServer): number => hash32(metadata.name ?? "");

@@ -10,7 +10,7 @@ import { type AllocationCache, type Entry, takesRequests } from "../select/alloc
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { mayReach, type Selected, selectServer } from "../select/precedence.ts";
 import type { Matcher } from "../select/ranking.ts";
-import { select } from "../select/select.ts";
+import { select, selectInOrder } from "../select/select.ts";
 import { alternativesTo } from "../select/suspect-nodes.ts";
 import { fits, matchesTicket, type Ticket } from "../select/ticket.ts";
 import type { TieBreaker } from "../select/tie-breaker.ts";
@@ -26,6 +26,17 @@ export interface FinderOptions extends Pick<CommitterOptions, "cache" | "clock">
   readonly isLiving: Matcher;
   readonly random: () => number;
 }
+
+/** One search of a request: the servers of one eligibility that match one of its selectors. */
+interface Search {
+  readonly ticket: Ticket;
+  readonly selector: CompiledSelector;
+  readonly eligibility: Eligibility;
+  /** A further condition on the servers. */
+  readonly allows: Matcher;
+}
+
+const ANY_SERVER: Matcher = () => true;
 
 /** The only server that the request can get: that of its match, or of its running world. */
 export const hostOf = ({ join, world }: Ticket, cache: AllocationCache): Entry | undefined =>
@@ -44,37 +55,16 @@ export class ServerFinder {
     this.#pluginTurns = pluginTurns;
   }
 
+  /** The server that the request should get now. It changes neither the request nor the server. */
   select(ticket: Ticket): Selected | undefined {
     const { cache, weights } = this.#options;
-    const host = hostOf(ticket, this.#options.cache);
-    if (ticket.world) ticket.world.opens = !host;
+    const host = hostOf(ticket, cache);
     if (host) return this.#join(ticket, host);
     return selectServer(ticket, cache, weights, (selector, eligibility) => {
-      const best = this.#find(ticket, selector, eligibility);
-      return best && (this.#offSuspectNodes(ticket, selector, eligibility, best.server) ?? best);
+      const search = { ticket, selector, eligibility, allows: ANY_SERVER };
+      const best = this.#find(search);
+      return best && (this.#offSuspectNodes(search, best.server) ?? best);
     });
-  }
-
-  #find(ticket: Ticket, selector: CompiledSelector, eligibility: Eligibility, also?: Matcher): Selected | undefined {
-    const available = this.#available(ticket, selector, eligibility, also);
-    const server = available ?? this.#busyMatch(ticket, selector, eligibility, also);
-    return server && { server, busy: !available };
-  }
-
-  /** The server to take if `best` is on a suspect node. One whose writes fail or hang would get the request refused. */
-  #offSuspectNodes(
-    ticket: Ticket,
-    selector: CompiledSelector,
-    eligibility: Eligibility,
-    best: GameServer,
-  ): Selected | undefined {
-    const { cache, clock } = this.#options;
-    const { suspects } = ticket;
-    if (!suspects?.host(best)) return undefined;
-    const isAlternative = alternativesTo(best, suspects, selector.preference);
-    const isWritable: Matcher = (server) => (cache.entryOf(server)?.avoidUntil ?? 0) <= clock.monotonic();
-    const found = this.#find(ticket, selector, eligibility, (server) => isAlternative(server) && isWritable(server));
-    return found?.busy && suspects.waitUntil.hasPassed ? undefined : found;
   }
 
   #join(ticket: Ticket, host: Entry): Selected | undefined {
@@ -83,56 +73,103 @@ export class ServerFinder {
     return { server, busy: !takesRequests(host) || this.#mustWait(ticket, host) };
   }
 
-  #mustWait(ticket: Ticket, entry: Entry): boolean {
-    return this.#busy.get(entry)?.accepts(ticket) === false || this.#pluginTurns.blocks(ticket, entry);
+  /** A server that can take the request now, or else one that can after its write. */
+  #find(search: Search): Selected | undefined {
+    const available = this.#findAvailable(search);
+    const server = available ?? this.#findBusy(search);
+    return server && { server, busy: !available };
   }
 
-  /** A server that will match the selector once its write has ended. */
-  #busyMatch(
-    ticket: Ticket,
-    selector: CompiledSelector,
-    eligibility: Eligibility,
-    also: Matcher = () => true,
-  ): GameServer | undefined {
+  /** The server to take if `best` is on a suspect node. Failing servers are left out, because they would get the request refused. */
+  #offSuspectNodes(search: Search, best: GameServer): Selected | undefined {
+    const { suspects } = search.ticket;
+    if (!suspects?.host(best)) return undefined;
+    const isAlternative = alternativesTo(best, suspects, search.selector.preference);
+    const found = this.#find({ ...search, allows: (server) => isAlternative(server) && !this.#isFailing(server) });
+    return found?.busy && suspects.waitUntil.hasPassed ? undefined : found;
+  }
+
+  /** The best usable server that is neither avoided nor left to another replica. Without one, the best usable server. */
+  #findAvailable(search: Search): GameServer | undefined {
+    const { cache, random } = this.#options;
+    const { selector, eligibility } = search;
+    const staysInShare = this.#staysInShare(search);
+    const isUsable: Matcher = (server) => this.#canTake(search, server) && (!staysInShare || this.#isInShare(server));
+    const best = select(selector, cache.index, isUsable, random, eligibility);
+    if (!best) return undefined;
+
+    const contested = this.#contestedCount(selector);
+    const isUncontested = (server: GameServer, place: number): boolean => place >= contested || this.#isOwn(server);
+    if (!this.#isAvoided(selector, best) && isUncontested(best, 0)) return best;
+    const isWanted: Matcher = (server) => isUsable(server) && !this.#isAvoided(selector, server);
+    return selectInOrder(selector, cache.index, isWanted, random, eligibility).find(isUncontested) ?? best;
+  }
+
+  /** An Allocated server that will match the selector once its write has ended. */
+  #findBusy({ ticket, selector, eligibility, allows }: Search): GameServer | undefined {
     if (selector.state !== "Allocated") return undefined;
     const turns = this.#pluginTurns.before(ticket);
     for (const { server, projected } of turns.size > 0 ? [...this.#busy.keys(), ...turns] : this.#busy.keys()) {
       if (projected?.metadata.namespace !== ticket.namespace || !selector.matches(projected)) continue;
       if (!canOpen(ticket.spec, projected)) continue;
-      if (this.#options.cache.eligibilityOf(server) === eligibility && fits(ticket, projected) && also(projected))
+      if (this.#options.cache.eligibilityOf(server) === eligibility && fits(ticket, projected) && allows(projected))
         return projected;
     }
     return undefined;
   }
 
-  #available(
-    ticket: Ticket,
-    selector: CompiledSelector,
-    eligibility: Eligibility,
-    also: Matcher = () => true,
-  ): GameServer | undefined {
-    const { admission, cache, clock, isLiving, random, ties } = this.#options;
-    // Queueing behind a write of this replica is cheaper than a conflict with a write of another.
-    const staysInShare =
-      ties?.hasCompetition(clock.monotonic()) &&
-      this.#busyMatch(ticket, selector, eligibility, (server) => ties.isOwn(server) && also(server));
-    // The next servers in the shares of busy replicas may be taken already.
-    const canSkip = selector.state === "Ready" && selector.preference.priorities.length === 0;
-    let contested = (canSkip && ties?.contested(clock.monotonic(), admission.updates.running)) || 0;
-    let avoided: GameServer | undefined;
-    const usable: Matcher = (server) => {
-      const entry = cache.entryOf(server);
-      if (!entry || !isLiving(server) || !fits(ticket, server) || this.#mustWait(ticket, entry)) return false;
-      if (!canOpen(ticket.spec, server) || !also(server)) return false;
-      if (staysInShare && !this.#busy.has(entry) && !ties?.isOwn(server)) return false;
-      // A plugin would never finish in time if other requests always took its Ready server.
-      const hasPlugin = selector.state === "Ready" && this.#pluginTurns.has(entry);
-      if (contested > 0 && !ties?.isOwn(server)) contested--;
-      else if (!hasPlugin && (entry.avoidUntil === 0 || entry.avoidUntil <= clock.monotonic())) return true;
-      avoided ??= server;
-      return false;
-    };
-    return select(selector, cache.index, usable, random, eligibility) ?? avoided;
+  /** True if a server that matches the selector can take the request now. */
+  #canTake({ ticket, allows }: Search, server: GameServer): boolean {
+    const { cache, isLiving } = this.#options;
+    const entry = cache.entryOf(server);
+    if (!entry || !isLiving(server) || this.#mustWait(ticket, entry)) return false;
+    return fits(ticket, server) && canOpen(ticket.spec, server) && allows(server);
+  }
+
+  /** True if the request can join neither the server's next write nor its plugin's turn. */
+  #mustWait(ticket: Ticket, entry: Entry): boolean {
+    return this.#busy.get(entry)?.accepts(ticket) === false || this.#pluginTurns.blocks(ticket, entry);
+  }
+
+  /** True if a recent write to the server has failed or hangs. */
+  #isFailing(server: GameServer): boolean {
+    const { cache, clock } = this.#options;
+    const avoidUntil = cache.entryOf(server)?.avoidUntil ?? 0;
+    return avoidUntil !== 0 && avoidUntil > clock.monotonic();
+  }
+
+  /** True for a failing server, and for a Ready one on which a plugin runs. That plugin would never finish if other requests always took its server. */
+  #isAvoided({ state }: CompiledSelector, server: GameServer): boolean {
+    const entry = this.#options.cache.entryOf(server) as Entry;
+    return this.#isFailing(server) || (state === "Ready" && this.#pluginTurns.has(entry));
+  }
+
+  /** True if the server is in this replica's share. A single replica owns all servers. */
+  #isOwn(server: GameServer): boolean {
+    return this.#options.ties?.isOwn(server) ?? true;
+  }
+
+  /** True if this replica owns the server, or is already writing to it. */
+  #isInShare(server: GameServer): boolean {
+    return this.#busy.has(this.#options.cache.entryOf(server) as Entry) || this.#isOwn(server);
+  }
+
+  /** True if replicas compete, and a busy server of this one will match. Waiting for its write is cheaper than a conflict with another replica. */
+  #staysInShare(search: Search): boolean {
+    const { clock, ties } = this.#options;
+    if (!ties?.hasCompetition(clock.monotonic())) return false;
+    const allows: Matcher = (server) => ties.isOwn(server) && search.allows(server);
+    return this.#findBusy({ ...search, allows }) !== undefined;
+  }
+
+  /**
+   * How many of the best Ready servers are left to the replicas that own them, because those may have taken them already.
+   * With 2, the order "other, other, other, own" gives the third. A request with priorities leaves none, because it has asked for the best.
+   */
+  #contestedCount({ state, preference }: CompiledSelector): number {
+    const { admission, clock, ties } = this.#options;
+    if (!ties || state !== "Ready" || preference.priorities.length > 0) return 0;
+    return ties.contested(clock.monotonic(), admission.updates.running);
   }
 
   /** True if a server matches whose write may still fail. Refusing the request now could be wrong. */
@@ -156,6 +193,7 @@ export class ServerFinder {
     );
   }
 
+  /** Why the host of a match or a world refuses the request. Undefined for other requests. */
   whyNoServer(ticket: Ticket): ErrorInfo | undefined {
     const { world, join } = ticket;
     const host = hostOf(ticket, this.#options.cache);
