@@ -1,4 +1,5 @@
 import { defaultExclude, defineConfig } from "vitest/config";
+import { PropertiesFirst } from "./tools/tests/sequencer.ts";
 import { FAST_TIER, slowFiles } from "./tools/tests/tiers.ts";
 
 const IS_LINUX = process.platform === "linux";
@@ -8,6 +9,9 @@ const IS_FAST_TIER = process.argv.includes(FAST_TIER);
 const PROCESS_TESTS = ["tests/{system,game-table,clients,wire}/**"];
 const leftOut = [...(IS_LINUX ? [] : PROCESS_TESTS), ...(IS_FAST_TIER ? slowFiles(import.meta.dirname) : [])];
 
+// The fast tier never runs in watch mode.
+const execArgv = IS_FAST_TIER ? [`--import=${new URL("tools/tests/direct-imports.ts", import.meta.url)}`] : [];
+
 const setupFiles = ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts", "tools/tests/compile-cache.ts"];
 
 export const nativeModules = {
@@ -15,6 +19,7 @@ export const nativeModules = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   // The workers, and the programs that tests start, compile each file only once.
   env: { NODE_COMPILE_CACHE: `${import.meta.dirname}/node_modules/.cache/compile` },
+  execArgv,
 };
 
 export const fullTag = { name: "full", description: "Left out of a smoke run. See tests/README.md." };
@@ -32,6 +37,7 @@ export default defineConfig({
       { name: "linux", description: "Skipped on other systems.", ...(!IS_LINUX && { skip: true }) },
       fullTag,
     ],
+    sequence: { sequencer: PropertiesFirst },
     slowTestThreshold: 5_000,
     projects: [
       {
