@@ -126,11 +126,9 @@ function explained(cause: unknown, { kubernetes }: Session): unknown {
   if (isForbidden(cause)) return refusal(`top needs the permission to list pods.${api}: ${messageOf(cause)}`);
   if (kubernetes && isUnavailable(cause))
     return refusal(`the API ${api} is not available: check the Pods of metrics-server, usually in kube-system`);
-  if (!isNotFound(cause)) return cause;
+  if (!kubernetes || !isNotFound(cause)) return cause;
   return refusal(
-    kubernetes
-      ? `this cluster does not serve the API ${api}: install metrics-server (https://github.com/kubernetes-sigs/metrics-server)`
-      : `the running cluster is from an earlier release, and does not serve the API ${api}: start it again with this one`,
+    `this cluster does not serve the API ${api}: install metrics-server (https://github.com/kubernetes-sigs/metrics-server)`,
   );
 }
 

@@ -8,7 +8,7 @@ import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { NodeUsage } from "#api/core/usage.ts";
 import type { UpgradeResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, parseJson } from "#api/meta/json.ts";
-import { isNotFound, type Status, StatusError, statusError } from "#api/meta/status.ts";
+import { type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isNotListening } from "#net/http/socket-probe.ts";
 import type { AgentIdentity, ContainerInfo, Keep } from "./agent-server.ts";
@@ -108,11 +108,7 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
     usage: async () =>
       (await json("/usage").catch((error: unknown) => {
         if (error instanceof AgentSilentError) throw statusError("ServiceUnavailable", error.message);
-        if (!isNotFound(error)) return unavailableIfGone(error);
-        throw statusError(
-          "ServiceUnavailable",
-          "the node agent is from an earlier release, and neither measures nor limits memory. `stadion status` shows what its upgrade waits for.",
-        );
+        return unavailableIfGone(error);
       })) as NodeUsage,
     logs: async (query, signal) => {
       const path = `/logs?${new URLSearchParams(parametersOf(query))}`;

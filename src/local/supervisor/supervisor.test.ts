@@ -265,7 +265,7 @@ test("does not start a second agent while an adopted one is alive but unreachabl
 });
 
 test.each([
-  ["version", { version: "0.12.0" }],
+  ["version", { version: "0.13.0" }],
   ["build", { build: "2-0" }],
   ["settings", { settings: ["--node-cpu=2"] }],
 ])("an agent with different %s is replaced and its game servers stay: %o", async (changed, difference) => {
@@ -279,9 +279,9 @@ test.each([
   await supervisor.stop(false, noSecondInterrupt);
 });
 
-test.each(["0.1.0", "0.10.0", "0.11.0"])("a running agent of %s is refused, and left alone", async (version) => {
+test.each(["0.1.0", "0.10.0", "0.12.0"])("a running agent of %s is refused, and left alone", async (version) => {
   agent.identity = { ...AGENT, version };
-  await expect(supervise(SEND_READY).start(never())).rejects.toThrow(`must be 0.12.0 or later, but is ${version}`);
+  await expect(supervise(SEND_READY).start(never())).rejects.toThrow(`must be 0.13.0 or later, but is ${version}`);
   expect(eventNames().filter((name) => !name.startsWith("control-plane"))).toEqual(["lock released"]);
 });
 

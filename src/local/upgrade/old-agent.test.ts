@@ -10,13 +10,13 @@ function open(dataDir: string, running: object) {
   return openCluster(options as unknown as ClusterOptions);
 }
 
-test.each(["0.9.0", "0.11.0"])("a running agent of %s is refused before the data folder is opened", async (version) => {
+test.each(["0.9.0", "0.12.0"])("a running agent of %s is refused before the data folder is opened", async (version) => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-"));
-  await expect(open(folder.path, { version })).rejects.toThrow(`must be 0.12.0 or later, but is ${version}`);
+  await expect(open(folder.path, { version })).rejects.toThrow(`must be 0.13.0 or later, but is ${version}`);
   expect(readdirSync(folder.path)).toEqual([]);
 });
 
-test.each([{ version: "0.12.0" }, { version: "0.110.0" }, { version: "0.11.0", stopping: true }])(
+test.each([{ version: "0.13.0" }, { version: "0.120.0" }, { version: "0.12.0", stopping: true }])(
   "the data folder opens beside the agent %j",
   async (running) => {
     using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-"));

@@ -47,7 +47,7 @@ export class HistoryReader {
     const entries = Deadline.after(clock, TIMEOUT_MS)
       .run(undefined, (signal) => listAll(this.#client, MATCHHISTORIES, { namespace, limit: 200, signal }))
       .catch((error: unknown) => {
-        // The roles of Agones and of 0.12.0 may not read it, and its CRD may be missing.
+        // Agones' roles may not read the history, and its CRD may be missing.
         if (!isForbidden(error) && !isNotFound(error)) throw error;
         return { items: [] };
       })
