@@ -29,9 +29,9 @@ func TestChunkingChangesNoMessage(t *testing.T) {
 			return messages
 		}
 	}
-	pings := func(contentType string) func(io.Reader) []string {
+	pings := func(httpVersion int, contentType string) func(io.Reader) []string {
 		return func(source io.Reader) (messages []string) {
-			request := &http.Request{ProtoMajor: 2, Header: http.Header{"Content-Type": {contentType}}, Body: io.NopCloser(source)}
+			request := &http.Request{ProtoMajor: httpVersion, Header: http.Header{"Content-Type": {contentType}}, Body: io.NopCloser(source)}
 			_ = (&call{r: request}).readPings(func(ping []byte) { messages = append(messages, string(ping)) })
 			return messages
 		}
@@ -43,8 +43,8 @@ func TestChunkingChangesNoMessage(t *testing.T) {
 	}{
 		"watch frames": {frames, watch((*buffer).readFrame)},
 		"watch lines":  {[]string{"{\"a\":\"aé世🎮aé世🎮\"}\n", "{}\r\n"}, watch((*buffer).readLine)},
-		"gRPC pings":   {frames, pings("application/grpc")},
-		"JSON pings":   {[]string{`{"a":"}é世🎮"}`, "{}"}, pings("application/json")},
+		"gRPC pings":   {frames, pings(2, "application/grpc")},
+		"JSON pings":   {[]string{`{"a":"}é世🎮"}`, "{}"}, pings(1, "application/json")},
 	} {
 		for at, reader := range splits(strings.Join(each.messages, "")) {
 			if got := each.read(reader); !slices.Equal(got, each.messages) {

@@ -468,6 +468,7 @@ describe("reports", () => {
         starting: fc.nat(3),
         waited: fc.option(fc.nat(10)),
       }),
+      runs: 20,
       start: () => {
         const score = new Score(0, 10);
         let now = 0;

@@ -9,16 +9,19 @@ interface Fold<Event, Summary> {
   readonly start: () => (event: Event) => Summary;
   /** The summary after these events, without the product's code. */
   readonly recompute: (events: readonly Event[], last: Event) => unknown;
+  /** The number of histories in CI. */
+  readonly runs?: number;
 }
 
 /** Compares the two after each event of random histories. */
-export function expectSummaryEqualsRecomputation<Event, Summary>({ event, start, recompute }: Fold<Event, Summary>) {
+export function expectSummaryEqualsRecomputation<Event, Summary>(subject: Fold<Event, Summary>) {
+  const { event, start, recompute, runs = 100 } = subject;
   return fc.assert(
     fc.property(fc.array(event, { minLength: 1, maxLength: 25, size: "max" }), (events) => {
       const fold = start();
       for (const [at, each] of events.entries()) expect(fold(each)).toEqual(recompute(events.slice(0, at + 1), each));
     }),
-    { numRuns: cases(100) },
+    { numRuns: cases(runs) },
   );
 }
 

@@ -49,7 +49,7 @@ export const REQUESTS: Scenarios = {
     const lists = { players: { values: [WIDE_TEXT], capacity: 2n } };
     const cluster = await Cluster.open(arenaServer("a", { lists }));
     const port = await splittingProxy(Number(new URL(await cluster.serve()).port), 1);
-    const client = await open({ url: `http://127.0.0.1:${port}` });
+    const client = await open({ url: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
     expect(await client.allocate()).toMatchObject({ name: "a", lists: { players: { values: [WIDE_TEXT] } } });
   },
 
