@@ -86,7 +86,7 @@ func listenedFamilies(entries []string, refusesIPv4 func(inode string) bool) (fo
 func refusesIPv4(inode string) bool {
 	const (
 		byFamily, requestSize = 20, 72
-		// In struct inet_diag_msg.
+		// Offsets in struct inet_diag_msg.
 		inodeAt, attributesAt = 68, 72
 		v6OnlyAttribute       = 11
 		// TCP's listeners, and the state of an unconnected UDP socket.

@@ -15,7 +15,7 @@ const maxStepPause = 10 * time.Second
 // seenGame has the games at a time when they ran.
 type seenGame struct {
 	games, launchers, loggers []*process
-	// In the unit of a start time.
+	// When the game was last seen alive, in the unit of a start time.
 	aliveAt int
 }
 
@@ -138,11 +138,11 @@ type step struct {
 	waitsOnlyForGame bool
 	// A command in the foreground seems to keep the shell from its trap.
 	isHeldUp bool
-	// It is trusted for as long as it runs, or until one of the loggers exits.
+	// The launcher is trusted for as long as it runs, or until one of the loggers exits.
 	isTrusted bool
 	loggers   []*process
 	doubt     doubt
-	// Its exit makes dumb-init signal the game.
+	// The launcher's exit makes dumb-init signal the game.
 	endsInit bool
 }
 

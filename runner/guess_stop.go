@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// For scripts that outlive both the game and a command that the stop has neither ended nor left to finish.
+	// The time for scripts that outlive both the game and a command that the stop has neither ended nor left to finish.
 	// A container runtime gives them no time.
 	leftoverTime = 3 * time.Second
 	// What is left of the grace period for a game that its trap has probably signalled, in case it has not.
@@ -153,7 +153,7 @@ func (r *round) deliver(planned delivery) {
 			left = append(left, step)
 		case planned.sparesLaunchers:
 		case !areGone(traps):
-			// Its exit would start the trap before the game has saved.
+			// The launcher's exit would start the trap before the game has saved.
 			deferred = append(deferred, launcher)
 		default:
 			r.end(launcher, parent)

@@ -23,7 +23,7 @@ const (
 
 type process struct {
 	pid, parent, group, startTime int
-	// As in proc(5), such as "S" or "T".
+	// The process's state as in proc(5), such as "S" or "T".
 	state string
 	// The first changes with each exec, and the second with each child that the process has waited for.
 	stackAddress, childFaults int

@@ -107,9 +107,9 @@ type loops int
 const (
 	// There are none, or they come before it.
 	loopsDoNothing loops = iota
-	// They cannot contain the game, and can end by themselves, like the retry of an upload.
+	// The script's loops cannot contain the game, and can end by themselves, like the retry of an upload.
 	loopsWait
-	// They may start the game again, or never end. So may a script that cannot be read.
+	// The script's loops may start the game again, or never end. So may a script that cannot be read.
 	loopsRestart
 )
 

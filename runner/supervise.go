@@ -107,7 +107,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 }
 
 func (game *game) isStoppedBy(signal syscall.Signal) bool {
-	// It makes a JVM print its threads.
+	// SIGQUIT makes a JVM print its threads.
 	if signal == syscall.SIGQUIT && slices.ContainsFunc(descendants(), func(p *process) bool { return p.name == "java" }) {
 		return false
 	}

@@ -83,7 +83,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 	for _, err := range c.unknown {
 		return nil, nil, withContext(ctx, err)
 	}
-	// That the game does not load says more than another cluster's shortage.
+	// A failed load is reported first, because it says more than another cluster's shortage.
 	for _, e := range c.endpoints {
 		if err := c.errors[e]; err != nil && err.Reason == "LOAD_TIMEOUT" {
 			return nil, nil, err

@@ -9,7 +9,7 @@ import { AllocatorClient } from "../../clients/node/src/index.ts";
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", TOKEN_FILE, CA_FILE } = process.env;
 /** Behind a proxy, GAME_URL is a path such as `/play/{name}`. */
 const { PORT = "8003", LISTEN_ADDRESS = "127.0.0.1", GAME_URL = "ws://{hostPort}" } = process.env;
-/** With the wait for a server, this is less than the 60 seconds after which proxies give up. */
+/** How long a poll stays open. With the wait for a server, that is less than the 60 seconds after which proxies give up. */
 const POLL_MS = 20_000;
 
 const page = readFileSync(new URL("index.html", import.meta.url));

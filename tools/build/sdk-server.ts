@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import type { BuildOptions, Plugin } from "esbuild";
 import { SIDECAR_FILES } from "./sidecar/command.ts";
 
-/** V8 keeps the source text in memory. Names stay, for stack traces. */
+/** The options that shrink the bundle. V8 keeps the source text in memory. Names stay, for stack traces. */
 const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 500 } satisfies BuildOptions;
 
 const COMMON_JS = { format: "cjs", outExtension: { ".js": ".cjs" }, banner: {}, plugins: [] } satisfies BuildOptions;

@@ -139,13 +139,13 @@ async function packUnity(release: Release): Promise<void> {
   }
 }
 
-/** For the packages that users compile from source. */
+/** Packs the packages that users compile from source. */
 async function packSources(release: Release, parent: "sdks" | "clients", language: string): Promise<void> {
   const name = `stadion-${parent === "sdks" ? "sdk" : "client"}-${language}-${release.version}`;
   await compress(release, await stage(release, `${parent}/${language}`), name, `${name}.tar.gz`);
 }
 
-/** It keeps the checkout's layout, because each module finds the next by a relative path. */
+/** Packs the Nakama module. The package keeps the checkout's layout, because each module finds the next by a relative path. */
 async function packNakama(release: Release): Promise<void> {
   const name = `stadion-client-nakama-${release.version}`;
   const folder = release.workspace.path("nakama", "source");

@@ -77,7 +77,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             await ReportDeliveryAsync(result.Body, result.Endpoint).ConfigureAwait(false);
             return result;
         }
-        // That the game does not load says more than another cluster's shortage.
+        // A failed load is reported first, because it says more than another cluster's shortage.
         var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType)).OrderBy(each => each.Reason != "LOAD_TIMEOUT");
         var first = unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault();
         throw SilentHome(first) ?? first ?? new UnavailableException("the deadline passed before any attempt");

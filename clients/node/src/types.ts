@@ -41,7 +41,7 @@ export interface Latency {
 }
 
 export interface CallOptions {
-  /** For the whole call, with its retries. Default: the client's `timeoutMs`, plus `waitSeconds` and three times `loadSeconds`. */
+  /** The time limit for the whole call, with its retries. Default: the client's `timeoutMs`, plus `waitSeconds` and three times `loadSeconds`. */
   readonly timeoutMs?: number;
   /** Rejects the call with the signal's reason. A request that was already sent may still take effect. */
   readonly signal?: AbortSignal;
@@ -55,7 +55,10 @@ export interface AllocateRequest extends CallOptions {
   readonly selectors?: readonly Selector[];
   /** Default: the client's. */
   readonly namespace?: string;
-  /** Any text, unique to the match. While it runs, a repeat of the call gets the same server, and a different request is refused. */
+  /**
+   * The match's ID: any text that is unique to the match. While it runs, a repeat of the call gets the same server, and a
+   * different request is refused.
+   */
   readonly matchId?: string;
   /** The names of all servers that the players have lost. None is the result, even if Stadion has not noticed its crash yet. */
   readonly replaces?: string | readonly string[];
@@ -111,9 +114,9 @@ export interface MatchName {
   readonly region?: string;
   /** Default: the client's. */
   readonly namespace?: string;
-  /** Only on this server. */
+  /** Limits the call to the match on this server. */
   readonly name?: string;
-  /** Only this match, even if its ID or world is used again. */
+  /** Limits the call to this match, even if its ID or world is used again. */
   readonly matchUid?: string;
   /** The URL to ask first. It is ignored unless it is one of the client's. */
   readonly endpoint?: string;
@@ -130,9 +133,9 @@ export interface ListMatchesRequest extends CallOptions {
   readonly labels?: ByName<string>;
   /** The values of lists are left out by default, because seats are join tickets. */
   readonly includeValues?: boolean;
-  /** Only the matches that can take this many more players in `list`. */
+  /** Lists only the matches that can take this many more players in `list`. */
   readonly freeSeats?: number;
-  /** For `freeSeats`. Default: `players`. */
+  /** The list in which `freeSeats` are counted. Default: `players`. */
   readonly list?: string;
   /** Default: 100. At most 500. */
   readonly pageSize?: number;
@@ -208,10 +211,10 @@ export interface Match extends Server {
   readonly shared: boolean;
   /** The game has been asked to finish. */
   readonly draining: boolean;
-  /** In RFC 3339. */
+  /** When the match began, in RFC 3339. */
   readonly startedAt: string;
   readonly endedAt: string;
-  /** Such as `Completed`, `MatchEnded`, `ClaimTimeout` or `Unhealthy`. */
+  /** Why the match ended, such as `Completed`, `MatchEnded`, `ClaimTimeout` or `Unhealthy`. */
   readonly endReason: string;
   /** The caller of `endMatch`. */
   readonly endedBy: string;
@@ -223,7 +226,7 @@ export interface Match extends Server {
   readonly matchIdLabels?: readonly string[];
   /** How the game stopped after the match, and so whether it had time to save. Empty until the match has an outcome. */
   readonly stopResult?: StopResult | "";
-  /** With the result `Failed`: `Crashed` or `Killed`. */
+  /** Why a stop has `Failed`: `Crashed` or `Killed`. */
   readonly stopFailure?: string;
   /** The run's exit code, with `Failed` or `Unknown`, if it was seen. Otherwise 0. */
   readonly stopExitCode?: number;
@@ -236,13 +239,13 @@ export interface Match extends Server {
 
 /** How long a match took to start. A missing field is not known. */
 export interface MatchTimes {
-  /** From the start of the call to the allocation, which is `startedAt`. */
+  /** The time from the start of the call to the allocation, which is `startedAt`. */
   readonly waitMs?: number;
   /** If true, the call may have begun earlier. */
   readonly waitInexact?: boolean;
-  /** From the allocation until the game had loaded. */
+  /** The time from the allocation until the game had loaded. */
   readonly loadMs?: number;
-  /** From the allocation to the confirmation. */
+  /** The time from the allocation to the confirmation. */
   readonly confirmMs?: number;
   /** The W3C trace ID of the call. */
   readonly traceId?: string;

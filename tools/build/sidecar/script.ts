@@ -8,7 +8,7 @@ import type { EarlySdkPorts } from "#sdkserver/listeners.ts";
 import type * as program from "../../../src/bin/wiring/sdk-server-program.ts";
 import { SIDECAR_FILES } from "./command.ts";
 
-/** Every sidecar uses these. They are loaded before the flags change, while their own bytecode is still valid. */
+/** The modules that every sidecar uses. They are loaded before the flags change, while their own bytecode is still valid. */
 const BUILT_INS = ["cluster", "dns", "http", "http2", "https", "timers/promises"];
 
 /**
