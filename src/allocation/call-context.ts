@@ -9,7 +9,7 @@ export interface CallContext {
   /** False if the caller did not say so, and the call may have had earlier requests. */
   readonly isBeginningExact?: boolean | undefined;
   readonly traceparent?: string | undefined;
-  /** It is passed on, and never stored. */
+  /** The trace's state is passed on, and never stored. */
   readonly tracestate?: string | undefined;
 }
 

@@ -86,10 +86,10 @@ export interface EngineOptions extends WasmHostOptions {
   readonly recorder: EventRecorder;
   /** Other processes allocate too, so each breaks ties differently. By default the server's name decides. */
   readonly replicated?: boolean;
-  /** By default every server is assumed to be running. */
+  /** Tells which servers still run. By default every server is assumed to be running. */
   readonly living?: Living | undefined;
   readonly metrics?: EngineMetrics | undefined;
-  /** Also identifies the replica, so replicas must not share a seed. */
+  /** The source of random numbers. It also identifies the replica, so replicas must not share a seed. */
   readonly random?: () => number;
 }
 
@@ -103,7 +103,7 @@ const LIVING_POLL_MS = 250;
  * so no server goes to two callers, in this process or across processes.
  */
 export class AllocationEngine {
-  /** For the route step, whose calls share the engine's admission. */
+  /** The context of keys for the route step, whose calls share the engine's admission. */
   readonly keys: KeyContext;
   readonly privateSkips: PrivateSkips;
   readonly #options: EngineOptions;
@@ -208,7 +208,7 @@ export class AllocationEngine {
     // A server that the cache lacks may have been deleted since it was read, and would then stay in it.
     if (cache.entryOf(join.server) && cache.observe(join.server)) dispatcher.advance();
     const { namespace = "" } = join.server.metadata;
-    // It shares the admission of its fleet's other requests.
+    // The join shares the admission of its fleet's other requests.
     const fleets = fleetsOf(namespace, { selectors: [{ matchLabels: { [FLEET_LABEL]: fleetOf(join.server) } }] });
     const eligibilityOf = (server: GameServer): Eligibility => {
       if (!passesDrain(join, server, clock.now())) return cache.eligibilityOf(server);

@@ -43,7 +43,7 @@ const RESULTS: CallResult[] = [
   "Retried",
 ];
 
-/** For the process that callers reach, even if the processor allocates. */
+/** Counts calls in the process that callers reach, even if the processor allocates. */
 export function callMetric(registry: Registry): CountCall {
   const calls = new Counter({
     name: "stadion_allocation_calls_total",

@@ -6,7 +6,7 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 export const REFUSAL_LINES = { burst: 100, refillMs: 200 } as const;
 const MAX_TEXT_LENGTH = 128;
 
-/** It has no message, because that can name a world or a parameter's value. */
+/** The log line of a refused call. It has no message, because that can name a world or a parameter's value. */
 export interface RefusalLine extends Pick<MatchTimes, "waitMs" | "traceId"> {
   readonly namespace?: string | undefined;
   readonly fleet?: string | undefined;

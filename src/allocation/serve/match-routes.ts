@@ -21,7 +21,7 @@ import type { Arrival } from "./allocate-call.ts";
 import { arrivalOf, toConnectError } from "./grpc-route.ts";
 import { send, sendFailure } from "./rest-handler.ts";
 
-/** As for gRPC. A match ID can be as long as an annotation, and JSON may take six bytes for a character. */
+/** The largest request, as for gRPC. A match ID can be as long as an annotation, and JSON may take six bytes for a character. */
 export const MAX_BODY_BYTES = MAX_REQUEST_BYTES;
 const ROUTES = new Router([MatchService]);
 const READS =

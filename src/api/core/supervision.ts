@@ -18,7 +18,7 @@ export interface RunReport {
   readonly run?: number;
   /** What listens in the Pod, such as `UDP/7000`. Reported beside the other reports, until the order is `hold`. */
   readonly listening?: readonly string[];
-  /** Those of them that listen only on loopback. */
+  /** The ports of `listening` that listen only on loopback. */
   readonly loopback?: readonly string[];
   /** Set once the last of them and all of its children have exited. 128 + N stands for the signal N. */
   readonly exitCode?: number;
@@ -46,7 +46,7 @@ export interface RunReport {
 /** The reports that only cause a warning. */
 export type StopWarning = "bothSignalled" | "stepsSkipped";
 
-/** With their numbers on Linux. */
+/** The signals that can stop a game, with their numbers on Linux. */
 export const STOP_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGUSR2: 12, SIGTERM: 15 } as const;
 export type StopSignal = keyof typeof STOP_SIGNALS;
 
@@ -65,15 +65,15 @@ export interface Launch {
   readonly replacements: Readonly<Record<string, string>>;
   /** Asks for reports on what listens on this port. */
   readonly port?: number | undefined;
-  /** Without it, the runner guesses. */
+  /** Without a stop target, the runner guesses. */
   readonly stopTarget?: StopTarget | undefined;
-  /** In place of SIGTERM, also when the container is told to stop. */
+  /** The signal in place of SIGTERM, also when the container is told to stop. */
   readonly stopSignal?: StopSignal | undefined;
   /** Lines for the standard input, in place of a signal. */
   readonly stopCommand?: readonly string[] | undefined;
-  /** They are reported as 0, and end the container with 0. */
+  /** The exit codes that are reported as 0, and end the container with 0. */
   readonly normalExitCodes?: readonly number[] | undefined;
-  /** In place of the Pod's grace period, for the order `stop`. */
+  /** The grace period of the order `stop`, in place of the Pod's. */
   readonly graceSeconds?: number | undefined;
 }
 
@@ -124,7 +124,7 @@ export const TEST_RUN_KILLED = "TestRunKilled";
 const WHERE_TO_SET =
   'If "stadion run" made the fleet, or its command is the wrapper, use only the flag --stop-target. Otherwise, set launch.stopTarget.';
 
-/** It holds with any target or none, because a record does not say which one its server had. */
+/** This advice holds with any target or none, because a record does not say which one its server had. */
 export const STOP_TARGET_ADVICE = `If the game never began to stop, check the stop target: Game signals it directly, while Command needs a script that runs it in the background (& and wait) and passes the signal on. ${WHERE_TO_SET}`;
 
 export const STOP_WARNINGS = {

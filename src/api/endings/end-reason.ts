@@ -16,7 +16,7 @@ export type Outcome =
   | "Disrupted"
   /** Stadion or a user removed the server. */
   | "Cancelled"
-  /** It may have finished or crashed. */
+  /** The game may have finished or crashed. */
   | "Unknown";
 
 export const OUTCOMES: readonly Outcome[] = ["Completed", "Failed", "Disrupted", "Cancelled", "Unknown"];
@@ -67,7 +67,7 @@ export const STOP_FAILURES: Readonly<Record<StopFailure, string>> = {
   Killed: "was killed while stopping",
 };
 
-/** For a killed game, where the times show whether its grace period was over. */
+/** The descriptions of a killed game, where the times show whether its grace period was over. */
 export const KILLS = {
   late: "was killed when its grace period ended",
   early: "was killed before its grace period ended",

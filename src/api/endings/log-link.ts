@@ -13,7 +13,7 @@ export const LOG_URL_ANNOTATION = "stadion.dev/log-url";
 const PLACEHOLDERS = ["namespace", "server", "matchId", "from", "to", "fromMs", "toMs"] as const;
 export const MAX_LOG_URL_LENGTH = 2048;
 
-/** Other braces are text, as in a query of JSON. */
+/** A placeholder in the link's template. Other braces are text, as in a query of JSON. */
 const PLACEHOLDER = /\{([A-Za-z]+)\}/g;
 
 /** The chart's schema has the same rule. The host can have neither credentials nor a placeholder. */
@@ -41,7 +41,7 @@ export interface LogSubject {
   readonly times: readonly number[];
 }
 
-/** Clocks differ, and a game prints before its allocation and after its end. */
+/** The time that a link shows before and after a match. Clocks differ, and a game prints before its allocation and after its end. */
 const MARGIN_MS = 60_000;
 
 /** A log store decodes the value, and puts it between quotes in a query. In a path, dots would lead to another page. */

@@ -29,7 +29,7 @@ const Ending = Type.Object({
   revision: Type.Optional(Int32({ description: "The Fleet's revision that it ran, if the Fleet's status named it." })),
   templateHash: text("The hash of its set's template."),
   nodeName: text("The node that it ran on."),
-  // Not an enum, so that a newer controller can add a reason before the CRD is upgraded.
+  // The reason is not an enum, so that a newer controller can add a reason before the CRD is upgraded.
   reason: Type.Unsafe<EndReason>({ type: "string", description: "Why it ended, such as Crashed or HealthTimeout." }),
   message: text("Details from Kubernetes or Stadion. It never contains the game's output."),
   inMatch: Type.Boolean({ description: "Whether it was Allocated when it ended." }),
@@ -106,7 +106,10 @@ const Ending = Type.Object({
 /** The facts about an ended server. The log line has the same fields, except `output`. */
 export type Ending = Readonly<Static<typeof Ending>>;
 
-/** It has the labels `agones.dev/gameserver` and `agones.dev/fleet`. If its server had a set, it also has `spec.labels`. */
+/**
+ * The record of an ended server. It has the labels `agones.dev/gameserver` and `agones.dev/fleet`. If its server had a
+ * set, it also has `spec.labels`.
+ */
 export interface GameServerRecord extends KubeObject {
   readonly spec: Ending;
 }

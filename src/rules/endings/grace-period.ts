@@ -6,7 +6,7 @@ import { endedBetweenRuns, runStart } from "../gameserver/reuse.ts";
 import { gracePeriodMs } from "../gameserver/stopping.ts";
 import type { GameExit } from "./game-exit.ts";
 
-/** A Pod's times have only whole seconds, and come from the clocks of two machines. */
+/** How far the times of a grace period may be off. A Pod's times have only whole seconds, and come from the clocks of two machines. */
 const TOLERANCE_MS = 2000;
 
 /** When a Pod's deletion began. Undefined for one without a grace period, such as the kubelet's last, which moves the timestamp. */

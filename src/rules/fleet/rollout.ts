@@ -125,7 +125,7 @@ export function failingRevisions(fleet: Fleet): readonly (RevisionMatches & { re
   });
 }
 
-/** Fewer failed stops, or fewer matches to compare them with, may be chance. */
+/** The least number of failed stops that counts against a revision. Fewer failed stops, or fewer matches to compare them with, may be chance. */
 const MIN_STOPS = 3;
 /** By how much of its matches a revision's failed stops must exceed those of the last stable one. */
 const MIN_EXCESS_STOPS = 0.3;

@@ -7,7 +7,7 @@ import { quoted } from "#api/meta/quote.ts";
 /** On a Fleet, or on a GameServerSet without one. It is not part of the template, so changing it starts no rollout. */
 export const SAFEGUARDS_ANNOTATION = "stadion.dev/safeguards";
 
-/** These are defaults. Where a safeguard has an annotation of its own, that decides. */
+/** The defaults of a fleet's safeguards. Where a safeguard has an annotation of its own, that decides. */
 export interface Safeguards {
   /** A rollout keeps the stable revision until the new one has passed its probation, and delays the overflow marks until then. */
   readonly fallsBack: boolean;

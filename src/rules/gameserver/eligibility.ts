@@ -15,11 +15,11 @@ export type Rank = "Normal" | "LastResort" | "Never";
 
 export interface Eligibility {
   readonly rank: Rank;
-  /** For people. Empty for a normal server. */
+  /** The reason for people. It is empty for a normal server. */
   readonly reason: string;
 }
 
-/** From best to worst. Compare the values by identity. */
+/** The eligibilities, from best to worst. Compare the values by identity. */
 export const ELIGIBILITY = {
   normal: { rank: "Normal", reason: "" },
   /** Unlike the other last resorts, it is not skipped for a later selector. */
@@ -32,7 +32,10 @@ export const ELIGIBILITY = {
   keptDisconnected: { rank: "LastResort", reason: "SDK stream is lost" },
   /** Ready, on a node that the Cluster Autoscaler is removing. A request that could get a server later or elsewhere does not get it. */
   evicting: { rank: "LastResort", reason: "about to be evicted" },
-  /** In a fleet without safeguards. A request that could get a server later or elsewhere treats it like `nodeTerminating`. */
+  /**
+   * A server on a terminating node, in a fleet without safeguards. A request that could get a server later or elsewhere
+   * treats it like `nodeTerminating`.
+   */
   openUntilTermination: { rank: "LastResort", reason: "node is terminating" },
   /** A running match, which a request can still reach by naming it. */
   nodeTerminating: { rank: "Never", reason: "node is out of service" },
@@ -43,7 +46,7 @@ export const ELIGIBILITY = {
   deleting: { rank: "Never", reason: "being deleted" },
 } as const satisfies Record<string, Eligibility>;
 
-/** In the order in which allocation tries them. */
+/** The eligibilities that can be allocated, in the order in which allocation tries them. */
 export const ALLOCATABLE: readonly Eligibility[] = Object.values(ELIGIBILITY).filter(({ rank }) => rank !== "Never");
 
 /** The same for a request that names its match. */

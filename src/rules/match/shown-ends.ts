@@ -13,7 +13,7 @@ import { isInMatch, readMatch } from "./read.ts";
 export const isKeptInHistory = ({ metadata }: GameServer): boolean => !metadata.labels?.[CHECK_LABEL];
 
 export interface ShownEnds {
-  /** At most two: the match in which the server has ended, and an earlier one whose end it has stored. */
+  /** At most two ends: the match in which the server has ended, and an earlier one whose end it has stored. */
   readonly ends: readonly EndedMatch[];
   /** The UID of a match whose end is stored, but whose cause only the server's next version can show. */
   readonly undecided?: string;

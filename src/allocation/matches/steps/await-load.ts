@@ -121,7 +121,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       };
       return allocated({ ...response, status: { ...status, metadata, loaded } });
     };
-    // It joined a match that was not waited for, or its cluster does not know `loadSeconds`.
+    // The request joined a match that was not waited for, or its cluster does not know `loadSeconds`.
     if (!beganWithLoad(status.metadata?.annotations)) return finish(false);
     if (isLoaded(status.metadata?.annotations)) return finish(true);
     const due = Deadline.after(clock, (request.spec?.loadSeconds ?? 0) * 1000);

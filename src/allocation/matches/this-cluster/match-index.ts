@@ -64,7 +64,7 @@ export class MatchIndex implements InformerHandler<GameServer> {
   readonly #byKey = new Map<string, Set<Entry>>();
   readonly #lists = new Map<string, SortedList<Entry>>();
   readonly #ended = new LRUCache<string, readonly EndedMatch[]>({ maxSize: MAX_ENDED_KEYS, sizeCalculation: () => 1 });
-  /** By server, because a match without a stored UID has no ID or world. */
+  /** The ends of matches without a stored UID. They are kept by server, because such a match has no ID or world. */
   readonly #plainEnds = new LRUCache<string, readonly EndedMatch[]>({
     maxSize: MAX_PLAIN_ENDS,
     sizeCalculation: (ends) => ends.length,
@@ -78,7 +78,7 @@ export class MatchIndex implements InformerHandler<GameServer> {
   }
 
   add(server: GameServer): void {
-    // It ended before this replica saw it.
+    // The match ended before this replica saw it.
     if (hasEnded(server)) this.#remember(endOfUnseen(server, this.#clock.now()));
     this.#change(objectKey(server), server);
   }
