@@ -119,7 +119,7 @@ export function imageName(text: string): string {
   return text;
 }
 
-/** For an option that may be given several times. */
+/** Collects the values of an option that may be given several times. */
 export const collected = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
 
 /** An object named on the command line. The kind can be any of its aliases. */

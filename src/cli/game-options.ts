@@ -33,7 +33,7 @@ export interface GameOptions extends WrapperOptions {
   readonly public?: readonly string[];
 }
 
-/** On the local cluster, the game listens on its host port instead. */
+/** The game's port in a container. On the local cluster, the game listens on its host port instead. */
 export const CONTAINER_PORT = 7654;
 export const MAX_MATCHES = 100;
 const MAX_PLAYERS = 1000;
@@ -101,7 +101,7 @@ export function addGameOptions(
 }
 
 /**
- * In the form that the API stores, so that repeating a command changes nothing. A Kubernetes quantity keeps its meaning. Other
+ * Returns the limit in the form that the API stores, so that repeating a command changes nothing. A Kubernetes quantity keeps its meaning. Other
  * units are binary, as in Docker and Java. That includes 512m, which as a quantity is half a byte.
  */
 function memoryLimit(text: string): string {

@@ -37,11 +37,11 @@ export async function noteWait({ terminal, interrupted }: Session, client: Reade
   if (reason === SERVER_IN_USE) terminal.err(`Note: in fleet ${metadata.name}, ${message}.`);
 }
 
-/** For a release that has failed in a fleet that keeps one save. */
+/** The advice for a release that has failed in a fleet that keeps one save. */
 export const retryAdvice = ({ metadata: { name, namespace = "" } }: Fleet, commandPrefix: string): string =>
   `the new build is not tried again, because two games would write one save. Release a fix, or retry with: ${commandPrefix} rollout restart ${name}${namespaceFlag(namespace)}`;
 
-/** For an undo of the fleet `before` to `target`. Undefined if the servers cannot be read, because the undo has succeeded. */
+/** The warning for an undo of the fleet `before` to `target`. Undefined if the servers cannot be read, because the undo has succeeded. */
 export async function undoneWorldWarning(
   client: Reader,
   before: Fleet,

@@ -48,7 +48,7 @@ const WRONG_ARGUMENT = /command-argument value '([\s\S]*)' is invalid for argume
 /** Matches commander's suggestions for an unknown command or option. */
 const SUGGESTIONS = /\n\(Did you mean (?:one of )?(.*)\?\)$/m;
 
-/** These end matches, refuse players or discard something, so a guess must not lead to them. */
+/** These commands end matches, refuse players or discard something, so a guess must not lead to them. */
 const DESTRUCTIVE: ReadonlySet<string> = new Set([
   ...["stop", "drain", "delete", "restore", "end", "restart", "undo", "abort", "revoke", "remove"],
   ...["--end-servers", "--end-matches", "--force", "--now", "--yes"],

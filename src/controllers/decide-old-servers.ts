@@ -10,13 +10,13 @@ import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
 import { overdueAt } from "#rules/gameserver/stopping.ts";
 
-/** A change to an autoscaler's maximum causes no pass of its fleet. */
+/** The longest pause between two checks. A change to an autoscaler's maximum causes no pass of its fleet. */
 const MAX_RECHECK_MS = 5000;
 /** The kinds of volume through which a game can leave nothing for its successor. */
 const EPHEMERAL_VOLUMES = ["emptyDir", "configMap", "secret", "projected", "downwardAPI", "ephemeral", "image"];
 
 export interface OldServers {
-  /** Those that keep their place. */
+  /** The old servers that keep their place. */
   readonly awaited: readonly GameServer[];
   /** When one of them will no longer count, even if it does not change. */
   readonly recheckAfterMs: number | undefined;

@@ -8,7 +8,7 @@ import { paginate, shorten } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 const MAX_REFUSALS = 20;
-/** A time that changed with every frame would have to be sent again. */
+/** Times are rounded to a minute. A time that changed with every frame would have to be sent again. */
 const MINUTE_MS = 60_000;
 
 export function findRefusals({ cache, query, now }: ViewContext): RefusalsFound | undefined {

@@ -172,7 +172,7 @@ export function requireSameFleet({ metadata }: Fleet, uid: string): void {
   if (metadata.uid !== uid) throw statusError("Conflict", `Fleet ${metadata.name} was deleted and created again.`);
 }
 
-/** By name, because a template's number changes when it is released again. */
+/** Finds a revision by name, because a template's number changes when it is released again. */
 function revisionNamed(revisions: readonly Revision[], field: string, body: JsonObject): Revision {
   const name = requireName(field, body[field]);
   const found = revisions.find((revision) => revision.name === name);

@@ -64,7 +64,7 @@ export interface Failure {
   readonly time: number;
 }
 
-/** For one failure, for several, and what they did. */
+/** The words for one failure, for several, and what they did. */
 const FAILURE_WORDS = {
   MatchesFailed: ["A match", "matches", "failed"],
   ServersFailed: ["A game", "games", "failed outside a match"],
@@ -99,7 +99,7 @@ export function failuresIn(matches: readonly EndedMatch[], servers: readonly Ser
 const hasFailedWhileIdle = ({ reason, inMatch, lastState }: Ending): boolean =>
   !inMatch && (lastState === "Ready" || lastState === "Reserved") && outcomeOf(reason) === "Failed";
 
-/** For failures with one kind, fleet and cause. A watch keeps only so many, so a count is a lower bound. */
+/** The notice for failures with one kind, fleet and cause. A watch keeps only so many, so a count is a lower bound. */
 export function noticeOf(failures: readonly [Failure, ...Failure[]]): Notice {
   const [latest, ...others] = failures.toSorted((a, b) => b.time - a.time) as [Failure, ...Failure[]];
   const { kind, namespace, fleet, summary, server } = latest;

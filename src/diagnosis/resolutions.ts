@@ -8,7 +8,7 @@ import { fleetKey } from "#rules/fleet/children.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import { type Condition, fleetName, type NoticeKind } from "./notices.ts";
 
-/** While a fleet has one of these, none of its problems is over. */
+/** While a fleet has one of these faults, none of its problems is over. */
 const FLEET_FAULTS: readonly NoticeKind[] = ["RolloutBlocked", "RolloutAborted", "FleetEmpty", "ServersDoNotStart"];
 
 /** The text that says that `condition` is over. Undefined while that is not known. `present` are the conditions that hold now. */

@@ -16,7 +16,7 @@ import { readMatch } from "#rules/match/read.ts";
 import { verdictIn } from "#rules/match/wrapper-verdict.ts";
 
 export const MAX_MESSAGE_LENGTH = 512;
-/** Of all keys and values together. */
+/** The length of all labels' keys and values together. */
 export const MAX_LABELS_LENGTH = 2048;
 /** The kubelet's limit for a termination message. */
 export const MAX_OUTPUT_BYTES = 4096;
@@ -93,7 +93,7 @@ export function outputOf(server: GameServer, exit: GameExit | undefined): string
     .replace(/^\uFFFD+/, "");
 }
 
-/** For a server whose previous state was not seen. */
+/** Whether a server was in a match, if its previous state was not seen. */
 const wasInMatch = (server: GameServer): boolean =>
   server.status?.state === "Allocated" || readMatch(server).startedAt !== undefined;
 

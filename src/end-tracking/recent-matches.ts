@@ -25,7 +25,7 @@ export class RecentMatches {
   /** By the server's UID, its groups when the match began. */
   readonly #inMatch = new Map<string | undefined, readonly string[]>();
   readonly #running = new Map<string, number>();
-  /** By time and then by group. */
+  /** The ended matches, by time and then by group. */
   readonly #buckets = new Map<string, Map<string, Counts>>();
 
   constructor(clock: Clock) {

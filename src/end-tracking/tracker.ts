@@ -69,7 +69,7 @@ export interface EndingTrackerOptions {
     readonly nodes: Informer<Node>;
   };
   /**
-   * For a process that only watches. The controller's own writes keep its caches in order, but here either watch can be far
+   * True for a process that only watches. The controller's own writes keep its caches in order, but here either watch can be far
    * behind the other, so resource versions decide whether a change of a Pod came before its server's end.
    */
   readonly isBystander?: boolean;
@@ -90,7 +90,7 @@ interface EndingVerdict {
 
 /** A server that has not been seen to end. */
 interface Living {
-  /** Of the current run. */
+  /** The timing of the current run. */
   timing: Timing;
   /** The labels of the previous run. The reset removes them before that run's process can fail to stop. */
   lastLabels?: Ending["labels"];
@@ -136,7 +136,7 @@ export class EndingTracker implements Runnable {
   readonly #matches: RecentMatches;
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
   readonly #firstListeners: ((end: ServerEnd) => void)[] = [];
-  /** By UID. */
+  /** The followed servers, by UID. */
   readonly #servers = new Map<string | undefined, TrackedServer>();
 
   constructor(options: EndingTrackerOptions) {

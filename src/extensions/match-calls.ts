@@ -15,7 +15,7 @@ import type { Clock } from "#runtime/clock.ts";
 
 interface MatchCallOptions {
   readonly serve: ServeMatches;
-  /** From `endOfWaits`. */
+  /** Ends the requests' waits when it aborts. It comes from `endOfWaits`. */
   readonly waitsEnd?: AbortSignal | undefined;
   readonly clock: Clock;
 }

@@ -64,7 +64,7 @@ export async function lostBuild(
   return [...(await snapshotProblems(target, snapshot, { ...release, dataDir })), ...stops];
 }
 
-/** For a revision whose servers run whatever is in a folder. */
+/** The problems of a revision whose servers run whatever is in a folder. */
 async function folderProblems(
   map: ImageMap,
   fleet: Fleet,

@@ -59,9 +59,9 @@ export function findRevision(
 }
 
 export interface RevisionRoles {
-  /** It has the fleet's template. */
+  /** The revision has the fleet's template. */
   readonly current: boolean;
-  /** It is the one that the fleet falls back on, and its matches do not fail. */
+  /** The revision is the one that the fleet falls back on, and its matches do not fail. */
   readonly stable: boolean;
   readonly aborted: boolean;
 }

@@ -36,7 +36,7 @@ interface AllocateOptions extends ClusterFlags, SeatFlags {
   readonly parameter?: Readonly<Record<string, string>>;
   readonly matchId?: string;
   readonly key?: string;
-  /** In seconds. */
+  /** How long to wait for a server, in seconds. */
   readonly wait?: number;
   readonly claimTimeout?: number;
   readonly load?: number;

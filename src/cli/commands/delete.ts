@@ -66,7 +66,7 @@ If one deletion fails, the error is reported and the remaining objects are still
 interface Target {
   /** An error if a manifest names a kind that the cluster does not serve. */
   readonly resource: AnyResource | StadionError;
-  /** For display. */
+  /** The kind as it is displayed. */
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;

@@ -222,7 +222,7 @@ async function findExample(session: Session, signal: AbortSignal): Promise<Examp
   return exampleOf(items);
 }
 
-/** Until the signal aborts. */
+/** Serves until the signal aborts. */
 async function serve(
   { terminal, unread }: Session,
   folder: DataFolder,

@@ -54,7 +54,7 @@ export function addWhy(program: Command, session: Session): void {
     });
 }
 
-/** It comes first, because nothing that has happened since is recorded. */
+/** Reports that the store cannot write. That comes first, because nothing that has happened since is recorded. */
 async function reportStoreFailure(session: Session, output: OutputFormat): Promise<void> {
   if (session.kubernetes) return;
   await using connection = session.connect();

@@ -21,7 +21,7 @@ import type { NameQuery } from "./complete.ts";
 export const TIMEOUT_MS = 2000;
 export const MAX_NAMES = 2000;
 
-/** Offered when no cluster responds. */
+/** The kinds that are offered when no cluster responds. */
 const USUAL_KINDS = [
   "events",
   "fleetautoscalers",

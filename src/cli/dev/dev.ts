@@ -48,7 +48,7 @@ interface Setting {
   readonly variables: Readonly<Record<string, string>>;
   readonly parameters: ParameterValues;
   readonly manifest: GameServer;
-  /** For a game without an SDK. */
+  /** The ports that show a game without an SDK to be ready. */
   readonly readyOn: readonly GameServerPort[];
   readonly stop: StopRequest;
 }

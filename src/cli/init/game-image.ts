@@ -10,7 +10,7 @@ import { interpreterName, isProgramPath, programFile } from "#runtime/program-pa
 import { hasWindowsLines, type ProgramKind, programKind } from "./program-kind.ts";
 
 export interface GameImage {
-  /** Its paths are relative to the folder. */
+  /** The game's command, with paths that are relative to the folder. */
   readonly command: readonly string[];
   readonly base: string;
   readonly architecture: string;
@@ -35,7 +35,7 @@ const BASES: ReadonlyMap<string, string> = new Map([
   ["java", "docker.io/library/eclipse-temurin:25-jre"],
   ["dotnet", "mcr.microsoft.com/dotnet/aspnet:10.0"],
 ]);
-/** Every one of those images has these. */
+/** The shells that every base image has. */
 const SHELLS = ["sh", "bash", "dash"];
 
 /** Throws `StadionError` if the program does not exist, or cannot be copied. */
@@ -104,7 +104,7 @@ async function placeProgram(
 const pathNote = (program: string, folder: string): string =>
   `The manifest runs ${program} from PATH. Start the local cluster with ${shellWord(folder)} first in its PATH.`;
 
-/** For an active virtual or conda environment, whose packages the cluster's own Python would lack. */
+/** The notes for an active virtual or conda environment, whose packages the cluster's own Python would lack. */
 function pythonNotes(program: string, path: string): string[] {
   const folder = path.split(delimiter).find((each) => statOf(resolve(each, programFile(program))));
   const marks = ["../pyvenv.cfg", "../conda-meta", "conda-meta"];

@@ -102,7 +102,7 @@ const autoscalerOf = ({ name, namespace }: FleetPlan): object => ({
   },
 });
 
-/** By field name. Each goes above the first field of that name. */
+/** A manifest's comments, by field name. Each goes above the first field of that name. */
 type Comments = Readonly<Record<string, string>>;
 
 const FLEET_COMMENTS: Comments = {

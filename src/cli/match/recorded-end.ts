@@ -9,7 +9,7 @@ import type { Source } from "#diagnosis/source.ts";
 import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { shellWord } from "#operations/hints.ts";
 
-/** It stays an error, because a later match with the ID may have completed. */
+/** Adds the recorded end to the error. It stays an error, because a later match with the ID may have completed. */
 export async function withRecordedEnd(source: Source, name: MatchName, error: unknown): Promise<unknown> {
   if (!(error instanceof StatusError) || errorInfoIn(error)?.reason !== "MATCH_NOT_FOUND") return error;
   const ending = await lastRecordOf({ ...source, warn: () => {} }, name).catch(() => undefined);

@@ -19,7 +19,7 @@ export type Findings =
   | {
       readonly conditions: readonly Condition[];
       readonly failures: readonly Failure[];
-      /** For a condition that is not among them: the text that says that it is over, or undefined if it may last. */
+      /** For a condition that is no longer present: the text that says that it is over, or undefined if it may last. */
       readonly resolutionOf: Resolve;
     }
   | undefined;

@@ -6,7 +6,7 @@ import { unescape as decode } from "node:querystring";
 import { readBytes } from "#runtime/text-file.ts";
 import { proxyAgents } from "../kubernetes-proxy.ts";
 
-/** A service's own refusal is much shorter. */
+/** How much of a response is read. A service's own refusal is much shorter. */
 const MAX_BODY_BYTES = 4096;
 
 export interface Reply {

@@ -8,7 +8,7 @@ import { post, type Reply } from "./post.ts";
 import { pauseMsOf, saysDeleted } from "./services.ts";
 
 export const MAX_QUEUED = 200;
-/** Slack allows a message a second, and Discord 30 a minute. */
+/** The least time between two messages. Slack allows a message a second, and Discord 30 a minute. */
 const MIN_INTERVAL_MS = 2000;
 const MAX_BACKOFF_MS = 5 * 60_000;
 const MAX_PAUSE_MS = 3_600_000;

@@ -39,7 +39,7 @@ function lastOutput(name: string, log: string | undefined): string | undefined {
   return [`  Last output of ${name}:`, ...shown].join("\n");
 }
 
-/** For a wrapped game that runs, but has not met its condition. */
+/** The advice for a wrapped game that runs, but has not met its condition. */
 export async function unmetCondition(
   transport: Transport,
   agent: AgentPort,

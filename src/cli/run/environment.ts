@@ -4,11 +4,11 @@ import { memberOf } from "#api/meta/json.ts";
 
 export interface Variable {
   readonly name: string;
-  /** In Kubernetes' syntax, where `$$` is a plain `$`. */
+  /** The value in Kubernetes' syntax, where `$$` is a plain `$`. */
   readonly value: string;
 }
 
-/** Each server has its own values for these. */
+/** The variables for which each server has its own value. */
 export const PER_SERVER = /^(PORT|STADION_PORT_DEFAULT(_TCP|_UDP)?|AGONES_SDK_(GRPC|HTTP)_PORT)$/;
 
 /** Parses `NAME=VALUE` or `NAME`. The result is sorted, so that reordering the flags replaces no servers. */

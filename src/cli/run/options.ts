@@ -4,7 +4,7 @@ import type { GameOptions } from "../game-options.ts";
 
 export interface RunOptions extends GameOptions {
   readonly namespace: string;
-  /** In milliseconds. */
+  /** How long to wait for the fleet, in milliseconds. */
   readonly timeout: number;
   readonly failFast: boolean;
   readonly statesProtocol: boolean;
@@ -14,11 +14,11 @@ export interface RunOptions extends GameOptions {
 export interface RunPlan {
   readonly options: RunOptions;
   readonly fleet: string;
-  /** As typed. */
+  /** The command as it was typed. */
   readonly command: readonly string[];
-  /** With its program's path. */
+  /** The game's command, with its program's path. */
   readonly gameCommand: readonly string[];
-  /** With the wrapper, if the game needs it. */
+  /** The whole command, with the wrapper, if the game needs it. */
   readonly resolved: readonly string[];
   readonly isWrapped: boolean;
   readonly copied: ReturnType<typeof copiedCommand> | undefined;

@@ -17,7 +17,7 @@ import { RUN_TIME_ANNOTATION } from "./in-place.ts";
 /** On a Fleet: a digest of each setting that `run` wrote, for as long as the fleet or one of its revisions has it. */
 export const RUN_SETTINGS_ANNOTATION = "stadion.dev/run-settings";
 
-/** Stadion's commands write these. */
+/** The annotations that Stadion's commands write. */
 const BOOKKEEPING = new Set([
   RUN_SETTINGS_ANNOTATION,
   LAST_APPLIED,
@@ -38,7 +38,7 @@ const FLAG_FIELDS =
 const STATED_FIELDS =
   /^spec\.(replicas|minReadySeconds|strategy\.type)$|\.(image|stdin|resources\.limits\.memory)$|\.env\[.*\]\.value$|\.launch\.(when|stopTarget|parameters\[.*\]\.(default|private))$/;
 
-/** By path, such as `spec.template.spec.ports[default].protocol`. */
+/** A fleet's settings by path, such as `spec.template.spec.ports[default].protocol`. */
 type Settings = ReadonlyMap<string, JsonValue>;
 
 function settingsOf(fleet: object): Settings {

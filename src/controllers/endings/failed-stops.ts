@@ -7,7 +7,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 
-/** For one fleet's failed stops of one kind. A game that ignores SIGTERM fails every stop, which must not cost a write each. */
+/** The rate of reports for one fleet's failed stops of one kind. A game that ignores SIGTERM fails every stop, which must not cost a write each. */
 export const REPORT_RATE = { burst: 10, refillMs: 600_000 };
 
 /** The subject of an Event about a server that may be gone. */

@@ -12,7 +12,7 @@ interface PageRef {
 }
 
 interface NamespacePages {
-  /** By name, oldest first. */
+  /** The pages by name, oldest first. */
   readonly pages: Map<string, PageRef>;
   /** The names of the pages without ends, oldest first. Each new leader writes one, to show its gap. */
   readonly empty: Set<string>;

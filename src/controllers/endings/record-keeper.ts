@@ -15,16 +15,16 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 import { decideRetention, RECORD_LIMITS, type RecordRef } from "./decide-retention.ts";
 import { FailedStops, referenceTo } from "./failed-stops.ts";
 
-/** For all records together. */
+/** The rate of creations for all records together. */
 export const CREATION_RATE = { burst: 20, refillMs: 1000 };
-/** For one fleet's failures outside a match. */
+/** The rate of creations for one fleet's failures outside a match. */
 export const CRASH_LOOP_RATE = { burst: RECORD_LIMITS.other.perFleet, refillMs: 30_000 };
 /** How often expiry is checked. That needs no request. */
 const IDLE_MS = 600_000;
 
 export interface RecordKeeperOptions {
   readonly client: Pick<Client, "create" | "delete" | "list">;
-  /** For the Warning about a failed stop. */
+  /** Records the Warning about a failed stop. */
   readonly recorder: EventRecorder;
   /** Whether records include the game's last output. Default true. */
   readonly recordOutput?: boolean | undefined;

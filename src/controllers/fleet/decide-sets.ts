@@ -44,7 +44,7 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: num
   return withOverflow(sizes, { ...plan, fleet });
 }
 
-/** Also true if they were turned on during this rollout, which then has a working old build but no fallback. */
+/** True without safeguards, and also if they were turned on during this rollout, which then has a working old build but no fallback. */
 function lacksSafeguards(fleet: Fleet, { old, rollout }: RolloutPlan): boolean {
   const isWorking = (set: GameServerSet): boolean =>
     set.spec.replicas > 0 && earlierRevisionOf(rollout, set)?.outcome === "Stable";

@@ -14,7 +14,7 @@ const MAX_WAIT_MS = 10_000;
  */
 export class MatchEnds {
   readonly #listeners: ((end: MatchEnd) => void)[] = [];
-  /** By the set's UID. */
+  /** The ends that wait for their outcome, by the set's UID. */
   readonly #waiting = new Map<string | undefined, Set<ServerEnd>>();
 
   constructor(endings: Pick<EndingTracker, "onFirstSeen">, blame: LaunchBlame, clock: Clock) {

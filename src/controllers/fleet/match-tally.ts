@@ -14,7 +14,7 @@ interface TallyOptions {
 
 /** Counts the matches that end in each set. It misses those that end while no controller runs. */
 export class MatchTally {
-  /** By the set's UID. */
+  /** The ended matches, by the set's UID. */
   readonly #totals = new Map<string | undefined, EndedMatches>();
   readonly #ends: MatchEnds;
 

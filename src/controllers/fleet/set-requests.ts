@@ -33,7 +33,7 @@ export interface Share {
   readonly isClosed: boolean | undefined;
 }
 
-/** A fleet has few sets, so it can afford to read one soon. */
+/** How long a write of a set may stay unseen before the set is read. A fleet has few sets, so it can afford to read one soon. */
 const UNSEEN_MS = 1000;
 
 /** Reads and writes fleets' GameServerSets, and tracks the writes that the cache does not show yet. */

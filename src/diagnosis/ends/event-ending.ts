@@ -33,7 +33,7 @@ export function endingOfEvents(events: readonly Note[]): { reason?: EndReason; p
 
 type FailedStop = Pick<Ending, "stopFailure" | "gracePeriodEnded">;
 
-/** By the event's text. */
+/** The failed stops, by the text of their events. */
 const FAILED_STOPS = new Map<string | undefined, FailedStop>([
   [STOP_FAILURES.Crashed, { stopFailure: "Crashed" }],
   [STOP_FAILURES.Killed, { stopFailure: "Killed" }],

@@ -29,7 +29,7 @@ export interface ObservedServer {
 /** `warnings` has the Warning events of game servers. */
 export type Informers = EndingTrackerOptions["informers"] & { readonly warnings: Informer<Event> };
 
-/** These stand in for a reason that the watch has not shown. */
+/** These reasons stand in for a reason that the watch has not shown. */
 const [UNHEALTHY, UNKNOWN] = ["Unhealthy", "Unknown"] as unknown as [Ending["reason"], Ending["reason"]];
 
 /** True unless the server ended normally or was removed on purpose. A newer controller may know more reasons. */

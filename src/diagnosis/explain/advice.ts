@@ -43,7 +43,7 @@ const CRASHED_IDLE = `The game had no match, so check its build, arguments and f
 const DEBUG = `${READ_OUTPUT} If there is no stack trace, enable core dumps or a crash reporter, and use a build with symbols. On Kubernetes, write dumps to a volume or upload them, because a server's own files are deleted with it.`;
 const MEMORY_FAULT = `The game's native code accessed invalid memory. ${DEBUG}`;
 
-/** A game that dies of a signal did not choose its exit code. */
+/** The advice for each signal. A game that dies of a signal did not choose its exit code. */
 const BY_SIGNAL: ReadonlyMap<string | undefined, string> = new Map([
   ["SIGSEGV", MEMORY_FAULT],
   ["SIGBUS", MEMORY_FAULT],

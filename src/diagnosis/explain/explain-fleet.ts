@@ -41,7 +41,7 @@ export interface FleetExplanation extends Explanation {
   readonly startProblem?: StartProblem | undefined;
   /** All of these as text, with each cause once. */
   readonly findings: readonly string[];
-  /** As in `status`. */
+  /** The causes of the fleet's problems, as in `status`. */
   readonly causes: readonly Cause[];
   readonly problems: readonly Problem[];
   readonly unchecked: readonly Unchecked[];

@@ -41,7 +41,7 @@ export interface Explanation extends Remedy, Warnings {
   readonly output?: string | undefined;
   /** What that server wrote in its copied build. */
   readonly files?: KeptFiles | undefined;
-  /** To the game's log in the operator's log store. */
+  /** The link to the game's log in the operator's log store. */
   readonly logLink?: string | undefined;
 }
 
@@ -52,10 +52,10 @@ export interface ServerExplanation extends Explanation {
   /** Absent if only its record is left, which has the labels that were not in its template. */
   readonly labels?: Labels | undefined;
   readonly timeline: readonly TimelineEntry[];
-  /** Of the call that started its running or last match. */
+  /** The trace ID of the call that started its running or last match. */
   readonly traceId?: string | undefined;
   readonly ending?: Ending | undefined;
-  /** These stand in for `ending` if there is no record. */
+  /** The reason and the next fields stand in for `ending` if there is no record. */
   readonly reason?: EndReason | undefined;
   readonly endedAt?: string | undefined;
   /** The end of the match in which it ended. */

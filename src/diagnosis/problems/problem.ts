@@ -34,7 +34,7 @@ export interface Subject {
 export interface Problem extends Subject {
   readonly reason: ProblemReason;
   readonly severity: "error" | "warning";
-  /** It is complete without its title. It may quote a game's output, so treat it as untrusted text. */
+  /** The message is complete without its title. It may quote a game's output, so treat it as untrusted text. */
   readonly message: string;
   /** For `ServersDoNotStart`: the servers do become Ready, and end soon afterwards. */
   readonly isAfterReady?: boolean;

@@ -29,7 +29,7 @@ import type { Unchecked } from "../problems/problem.ts";
 import { whyUnreadable } from "../source.ts";
 import { Source } from "./source.ts";
 
-/** Together, they make a silent cluster show within 15 seconds. */
+/** The pause between probes and their timeout together make a silent cluster show within 15 seconds. */
 const PROBE_PAUSE_MS = 4000;
 const PROBE_TIMEOUT_MS = 10_000;
 

@@ -6,7 +6,7 @@ import chart from "./chart.generated.json" with { type: "json" };
 import { conflicts, type Values } from "./conflicts.ts";
 
 export interface ValueFinding {
-  /** For example `agones.image.tag`. */
+  /** The value's path, such as `agones.image.tag`. */
   readonly path: string;
   /** The chart installs with a warning, or refuses to install. */
   readonly verdict: "warning" | "refused";

@@ -144,7 +144,7 @@ const LINE_TAGS: Readonly<Record<string, "ins" | "del">> = { "+": "ins", "-": "d
 interface Comparison {
   readonly fleet: Ref;
   readonly from?: string;
-  /** In place of `from`, because a page can know the running revision's number before its name. */
+  /** The revision's number, in place of `from`, because a page can know the running revision's number before its name. */
   readonly fromNumber?: number | undefined;
   readonly to?: RevisionRow;
 }
