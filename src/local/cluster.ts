@@ -27,7 +27,7 @@ export interface ClusterOptions {
   readonly agent: AgentPort;
   /** 0 chooses a free port. */
   readonly apiPort: number;
-  /** For both, 0 chooses a free port. By default each has its usual port if that is free. */
+  /** For this port and the next, 0 chooses a free port. By default each has its usual port if that is free. */
   readonly allocatorPort?: number;
   readonly metricsPort?: number;
   /** Default: 127.0.0.1. Any address but loopback turns on mTLS. */

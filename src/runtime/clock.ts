@@ -12,7 +12,7 @@ export interface Clock {
   after(ms: number, callback: () => void): () => void;
 }
 
-/** A Node.js timer fires immediately if its delay is longer. */
+/** The longest delay of one timer. A Node.js timer fires immediately if its delay is longer. */
 export const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export const systemClock: Clock = {

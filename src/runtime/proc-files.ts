@@ -27,7 +27,7 @@ interface Stat {
   readonly cpuTicks: number;
   /** Changes when the process replaces its program, because the kernel chooses it at random. */
   readonly stackAddress: number;
-  /** Of a zombie, as a shell would report it. */
+  /** A zombie's exit code, as a shell would report it. */
   readonly exitCode: number | undefined;
   /** The signal that has killed a zombie. */
   readonly exitSignal: number | undefined;
@@ -148,7 +148,7 @@ export async function environmentOf(pid: number): Promise<readonly string[] | un
   return (thread ? await read(thread) : text)?.split("\0").filter(Boolean);
 }
 
-/** Each read takes a turn of the event loop, which is long on a busy host. */
+/** How many files are read at once. Each read takes a turn of the event loop, which is long on a busy host. */
 const CONCURRENT_READS = 16;
 
 /** Every readable process whose environment sets `variable`, with the value. */

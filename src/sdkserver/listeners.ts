@@ -34,7 +34,7 @@ export interface OpenOptions {
   readonly allowedHosts?: AllowedHosts;
   /** Exact ports to bind, such as those used before a restart. There is no fallback. */
   readonly ports?: { readonly grpcPort: number; readonly httpPort: number };
-  /** Those of `ports` that are open already. */
+  /** The SDK's ports that are open already. */
   readonly early?: EarlySdkPorts | undefined;
   /** Tried before the range, unless `ports` is set. */
   readonly preferred?: { readonly grpcPort?: number; readonly httpPort?: number };

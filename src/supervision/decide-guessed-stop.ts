@@ -48,7 +48,7 @@ export interface SeenGame {
   readonly games: readonly Pick<Member, "pid" | "startTime" | "name" | "args">[];
   readonly launchers: readonly string[];
   readonly loggers: readonly string[];
-  /** In the unit of a start time. */
+  /** When the game was last seen alive, in the unit of a start time. */
   readonly aliveAt: number;
   readonly isBelowScript?: boolean;
 }
@@ -139,12 +139,12 @@ export interface Trap {
   readonly waitsOnlyForGame: boolean;
   /** A command in the foreground seems to keep the shell from its trap. */
   readonly isHeldUp: boolean;
-  /** It is trusted for as long as it runs, or until one of the `loggers` exits. */
+  /** The launcher is trusted for as long as it runs, or until one of the `loggers` exits. */
   readonly isTrusted: boolean;
   readonly loggers: readonly Member[];
   /** Whether it has signalled a game that outlives it. `IfSurvived` is for a program, which passes nothing on if it dies. */
   readonly hasAsked: "No" | "IfSurvived" | "Maybe" | "Probably";
-  /** Its exit makes dumb-init signal the game. */
+  /** The launcher's exit makes dumb-init signal the game. */
   readonly endsInit: boolean;
 }
 

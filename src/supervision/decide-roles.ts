@@ -16,7 +16,7 @@ export interface Member {
   readonly inputPipes: readonly string[];
   /** The leader of its session, if that has a terminal. */
   readonly terminalOwner?: number | undefined;
-  /** Of the program, or of a script's interpreter. */
+  /** The name of the program, or of a script's interpreter. */
   readonly name: string;
   readonly args: readonly string[];
   /** Changes with each `exec`. */
@@ -36,7 +36,7 @@ export type Program = Pick<Member, "name" | "args">;
 export interface Snapshot {
   /** Oldest first. */
   readonly all: readonly Member[];
-  /** Those that listen on the game's port. */
+  /** The processes that listen on the game's port. */
   readonly listeners: readonly Member[];
   /** The command's process, while it runs. */
   readonly first: number | undefined;
@@ -64,7 +64,7 @@ export const reads = ({ files }: Member, link: string | undefined): boolean =>
   link?.startsWith("pipe:") === true && files[1] !== link && files[2] !== link && Object.values(files).includes(link);
 
 const INIT = /^(?:tini.*|dumb-init.*|docker-init|catatonit)$/;
-/** These kill or hang up on their command soon after a signal, or send it twice. */
+/** These launchers kill or hang up on their command soon after a signal, or send it twice. */
 const IMPATIENT = /^(?:su|runuser|sudo|timeout|script|screen|SCREEN|tmux.*)$/;
 
 /** Leaves out the arguments of the init's command. */
@@ -79,7 +79,7 @@ function hasInitFlag({ args }: Program, flag: RegExp): boolean {
 export const isInit = (member: Program): boolean =>
   INIT.test(member.name) && !hasInitFlag(member, /^(?:-\w*r|--rewrite)/);
 
-/** It also sends a signal when its command exits. */
+/** dumb-init also sends a signal when its command exits. */
 export const isDumbInit = ({ name }: Member): boolean => name.startsWith("dumb-init");
 
 export const signalsGroup = (member: Member): boolean =>
@@ -91,11 +91,11 @@ export const signalsGroup = (member: Member): boolean =>
 /** These relays take their command out of the process group. */
 export const startsGroup = (member: Program): boolean => isInit(member) || IMPATIENT.test(member.name);
 
-/** These signal only the shell that they have started, and fail if that dies. */
+/** Node.js' launchers signal only the shell that they have started, and fail if that dies. */
 const isNodeLauncher = ({ name, args: [file = ""] }: Program): boolean =>
   name === "node" && /(?:^|\/)(?:yarn|pnpm|nodemon)(?:\.[^/]*)?$/.test(file);
 
-/** It only runs a command, like Wine's start.exe. npm passes a signal only to the shell that it has started. */
+/** A relay only runs a command, like Wine's start.exe. npm passes a signal only to the shell that it has started. */
 export const isRelay = (member: Program): boolean =>
   startsGroup(member) || member.name.startsWith("npm ") || member.name === "start.exe" || isNodeLauncher(member);
 
@@ -143,7 +143,7 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
   return !(uses(shell, "wait") || polls) || (keepsInput && !loadsCode(shell));
 }
 
-/** Its trap may ask the game to save, and so needs it alive. */
+/** True for a script that uses the game's console. Its trap may ask the game to save, and so needs it alive. */
 export const usesConsole = ({ script = "" }: Member): boolean =>
   /rcon |rcon-cli|telnet | nc |send-keys| stuff /.test(script.replace(/ (?:--?|\+)rcon|nc -v?z/g, ""));
 
@@ -235,7 +235,7 @@ export const handles = (member: Member, signal: NodeJS.Signals): boolean =>
     member.catches("SIGTERM") ||
     (uses(member, "trap") && mayTrap(member, "INT", "2")));
 
-/** It cannot pass the signal on. */
+/** True for a process that cannot pass the signal on. */
 export const isPassive = (member: Member, signal: NodeJS.Signals): boolean =>
   isIdle(member) ||
   member.ignores(signal) ||

@@ -7,7 +7,7 @@ import { type Command, commandsOf, isExpanded, KEYWORDS, starts } from "./decide
 import { commandOf, type Member, type Program, uses } from "./decide-roles.ts";
 
 const TESTS = ["[", "[[", "test"];
-/** These neither save nor restore anything. */
+/** The commands that neither save nor restore anything. */
 const NO_STEPS = new Set([
   ...[...KEYWORDS, ...TESTS, "", ":", "(", ")", "break", "cd", "continue", "echo", "esac", "exit", "export", "false"],
   ...["kill", "printf", "read", "return", "set", "sleep", "tail", "trap", "true", "wait"],

@@ -33,7 +33,10 @@ import { childrenOf, isGone, listenersAmong, type ProcessTree } from "./process-
 import { ASSUMED_GRACE_MS, REACTION_MS } from "./stop-request.ts";
 import type { Stopper } from "./stopper.ts";
 
-/** For scripts that outlive both the game and a command that the stop has neither ended nor left to finish. A container runtime gives them no time. */
+/**
+ * The time for scripts that outlive both the game and a command that the stop has neither ended nor left to finish. A
+ * container runtime gives them no time.
+ */
 const LEFTOVER_MS = 3000;
 /** What is left of the grace period for a game that its trap has probably signalled, in case it has not. */
 const LAST_CHANCE_MS = 5000;
@@ -164,7 +167,7 @@ class RoundRun {
         traps.push(launcher);
         await this.#entrust(step, game);
       } else if (action !== "End") left.push(step);
-      // Its exit would start the trap before the game has saved.
+      // The launcher's exit would start the trap before the game has saved.
       else if (!sparesLaunchers && !traps.every(isGone)) deferred.push(launcher);
       else if (!sparesLaunchers) {
         if (launcher === parent) await stop.pause(parent);

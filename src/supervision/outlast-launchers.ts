@@ -7,17 +7,17 @@ import { childrenOf, descendantsOf, isGone, programOf, readMember, runsAgain } f
 import { pollUntil, REACTION_MS } from "./stop-request.ts";
 import type { Stopper } from "./stopper.ts";
 
-/** A game that a script starts again must be ended before it loads anything. */
+/** How often to look for a new game. A game that a script starts again must be ended before it loads anything. */
 const RESTART_POLL_MS = 10;
-/** A script may just be between two steps. */
+/** For how many checks a script must be idle. A script may just be between two steps. */
 const IDLE_CHECKS = 2;
 
 export interface Launchers {
-  /** They have had the signal. */
+  /** The processes that have had the signal. */
   readonly awaited: Set<Member>;
-  /** They get no signal, unless they start the game again. */
+  /** The processes that get no signal, unless they start the game again. */
   readonly spared: Member[];
-  /** They get no signal for as long as they run further steps, or until `endsAt`. */
+  /** The processes that get no signal for as long as they run further steps, or until `endsAt`. */
   readonly finishing: Member[];
   readonly endsAt?: number;
   /** From then on, a loop that cannot contain the game is ended at its next sleep too, because it may never end by itself. */

@@ -8,7 +8,7 @@ import { type OwnExit, PAUSE_POLL_MS, pauseScript } from "./pause-script.ts";
 import { descendantsOf, type ProcessTree, programOf, runsAgain } from "./process-tree.ts";
 
 const { SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS } = constants.signals;
-/** SIGKILL is none of these, because some games quit by killing themselves. */
+/** The signals that show a crash. SIGKILL is none of them, because some games quit by killing themselves. */
 const FAULTS: readonly (number | undefined)[] = [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS];
 
 interface OwnExitOptions {

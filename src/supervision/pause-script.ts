@@ -16,7 +16,7 @@ import { pollUntil, REACTION_MS } from "./stop-request.ts";
 export const PAUSE_POLL_MS = 100;
 
 export interface OwnExit {
-  /** As a shell would report it. */
+  /** The exit code, as a shell would report it. */
   readonly code: number;
   /** The number of the signal that killed the game. */
   readonly signal: number | undefined;

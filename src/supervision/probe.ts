@@ -18,7 +18,7 @@ function pendingSignalsOf({ pid }: Member): number | undefined {
   return digits === undefined ? undefined : Number.parseInt(digits, 16);
 }
 
-/** It waits for a child or a pipe, without a timeout. */
+/** True if the process waits for a child or a pipe, without a timeout. */
 const isWaiting = ({ pid }: Member): boolean => /^do_wait|sigsuspend|pipe_(?:read|wait)/.test(procFile(pid, "wchan"));
 
 const writesOf = ({ pid }: Member): string | undefined => /^syscw: \d+/m.exec(procFile(pid, "io"))?.[0];

@@ -39,7 +39,7 @@ export async function membersOf(tree: ProcessTree, known: readonly Member[] = []
     .sort((a, b) => Number(a.startTime) - Number(b.startTime) || a.pid - b.pid);
 }
 
-/** Those that listen on the port. Empty except on Linux. */
+/** The members that listen on the port. Empty except on Linux. */
 export async function listenersAmong<T extends { pid: number }>(members: readonly T[], port?: number): Promise<T[]> {
   const sockets = (port && (await listeningSockets())) || [];
   const inodes = sockets.filter((socket) => socket.port.endsWith(`/${port}`)).map(({ inode }) => inode);

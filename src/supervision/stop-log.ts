@@ -7,7 +7,7 @@ import { sendSignal } from "#runtime/processes.ts";
 import type { Member } from "./decide-roles.ts";
 import { isGone, type ProcessTree } from "./process-tree.ts";
 
-/** More lines would push the game's own output out of a record. */
+/** The lines that a stop may log. More would push the game's own output out of a record. */
 const MAX_LINES = 12;
 const POLL_MS = 100;
 
@@ -21,7 +21,7 @@ interface StopLogOptions {
 /** The name is quoted, because a process can set it to any text. */
 const labelOf = ({ name, pid }: Member): string => `${JSON.stringify(name.slice(0, 32))} (pid ${pid})`;
 
-/** It is silent until it has begun. */
+/** The log of a stop, which is silent until the stop has begun. */
 export class StopLog {
   readonly #options: StopLogOptions;
   readonly #isQuiet: boolean;

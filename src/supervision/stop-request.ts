@@ -6,7 +6,7 @@ import type { SeenGame } from "./decide-guessed-stop.ts";
 import type { ProcessTree } from "./process-tree.ts";
 
 export interface StopRequest {
-  /** Without it, the target is guessed. */
+  /** Who gets the request to stop. By default, that is guessed. */
   readonly target?: StopTarget | undefined;
   /** Default SIGTERM. */
   readonly signal?: NodeJS.Signals | undefined;
@@ -78,7 +78,7 @@ export const isGameCodeUnseen = (
   ...sightings: readonly (Pick<SeenGame, "isBelowScript"> | undefined)[]
 ): boolean => gameCode === undefined && sightings.some((each) => each?.isBelowScript);
 
-/** Kubernetes' default. */
+/** The grace period if none is known, which is Kubernetes' default. */
 export const ASSUMED_GRACE_MS = 30_000;
 /** How long a script gets to run its trap, and a logger to copy the last lines. */
 export const REACTION_MS = 1000;

@@ -41,7 +41,7 @@ export interface Sighting {
   readonly isBelowScript?: boolean;
   readonly launchers?: readonly number[];
   readonly loggers?: readonly number[];
-  /** Those that neither started the game nor read its output, and so do nothing about its exit. */
+  /** The processes that neither started the game nor read its output, and so do nothing about its exit. */
   readonly helpers: readonly number[];
   /** A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps. */
   readonly routines?: readonly string[];
@@ -142,7 +142,7 @@ export async function untilGameIsLost(
   signal.throwIfAborted();
 }
 
-/** A game may say that it is ready before it opens its port. */
+/** The delays before each look at the game's port. A game may say that it is ready before it opens its port. */
 const SIGHTING_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
 
 /**

@@ -38,7 +38,10 @@ import { isInMatch, type SdkReporter } from "./sdk-reporter.ts";
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 /** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
 const OUTPUT_TIMEOUT_MS = 1_000;
-/** More than a pipe and its stream hold. Beyond this, output after the exit comes from a background process. */
+/**
+ * How much output is read after the exit, which is more than a pipe and its stream hold. Beyond this, output after the
+ * exit comes from a background process.
+ */
 const MAX_REMAINING_BYTES = 2 * 1024 * 1024;
 
 /** How long a crash below a script waits to hear whether a match is running. An SDK server can restart in that time. */

@@ -71,7 +71,7 @@ function addLine(text: string, lines: readonly string[] = []): string[] {
   return [...lines, text];
 }
 
-/** Exit codes have 32 bits on Windows. */
+/** The highest exit code. Codes have 32 bits on Windows. */
 const MAX_EXIT_CODE = process.platform === "win32" ? 2 ** 32 - 1 : 255;
 
 /** Sorted, so that another order does not replace a fleet's servers. */

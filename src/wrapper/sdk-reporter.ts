@@ -6,7 +6,7 @@ import type { StopWarning } from "#api/core/supervision.ts";
 import { systemClock } from "#runtime/clock.ts";
 import type { WrongFamily } from "#runtime/ip-families.ts";
 
-/** Shorter than the smallest `health.periodSeconds`. */
+/** The time between health pings, which is shorter than the smallest `health.periodSeconds`. */
 const HEALTH_PERIOD_MS = 900;
 const RETRY_MS = 250;
 /** A sidecar starts together with the wrapper. Until its first response, and for at most `START_MS`, calls are repeated sooner. */
@@ -120,7 +120,7 @@ export class SdkReporter {
     this.#sentSteps = Promise.all([this.#sentSteps, this.#report(warning)]);
   }
 
-  /** Only Stadion's SDK server answers. */
+  /** Asks whether the match has ended. Only Stadion's SDK server answers. */
   async hasMatchEnded(): Promise<boolean> {
     return (await this.#report("hasEnded")) === "stop";
   }

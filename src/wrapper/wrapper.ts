@@ -11,7 +11,7 @@ import type { WrapperOptions } from "./options.ts";
 import { type Annotations, isInMatch, SdkReporter } from "./sdk-reporter.ts";
 import { waitForLine } from "./wait-for-line.ts";
 
-/** For its health checks, gRPC and HTTP. */
+/** The sidecar's ports for its health checks, gRPC and HTTP. */
 const SIDECAR_PORTS = [8080, 9357, 9358];
 
 const CANNOT_EXECUTE = 126;

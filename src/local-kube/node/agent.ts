@@ -74,7 +74,7 @@ export interface NodeAgentOptions {
   /** Looks up a pod's game server, whose ending decides how long the logs are kept. */
   readonly describeServer?: DescribeServer;
   readonly watchMatches?: WatchMatches;
-  /** Without it, memory and CPU are not measured. */
+  /** Without these options, memory and CPU are not measured. */
   readonly usage?: UsageOptions | undefined;
   /** Pods are not managed until this resolves, for example once caches have synced. Default: no wait. */
   readonly prepared?: () => Promise<unknown>;

@@ -8,7 +8,7 @@ import { refusesIPv4 } from "#runtime/ip-families.ts";
 import type { ListeningPorts, ListeningSocket } from "#runtime/listening-ports.ts";
 import { machineAddresses, PROXIED_ADDRESS, reaches, tableAddress } from "./listening-address.ts";
 
-/** Some games call Ready just before they bind their port. */
+/** How long a Ready game may take to bind its port. Some games call Ready just before they bind their port. */
 export const BIND_GRACE_MS = 2000;
 
 /** A game that starts on allocation has no port open until it has loaded. */

@@ -19,7 +19,7 @@ export interface ServerEventsOptions {
 }
 
 const TICK_MS = 1000;
-/** Events expire after an hour. */
+/** How often an event is repeated. Events expire after an hour. */
 const REFRESH_MS = 30 * 60_000;
 
 export function createServerWarnings({ informers, recorder, clock }: ServerEventsOptions): Runnable {

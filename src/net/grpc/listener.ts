@@ -23,13 +23,13 @@ export interface ListenerOptions {
   /** Address to bind: a literal or a name; an empty one means all interfaces. */
   readonly host: string;
   readonly port: number;
-  /** That port, if it is open already. */
+  /** The listener's port, if it is open already. */
   readonly early?: EarlyPort | undefined;
   /** Called for each connection refused at `MAX_CONNECTIONS`. Idle connections are closed at that point. */
   readonly onConnectionLimit?: () => void;
 }
 
-/** Per listener. Far above normal use, but it keeps a leaking game from exhausting shared file descriptors. */
+/** The connections of one listener. The limit is far above normal use, but it keeps a leaking game from exhausting shared file descriptors. */
 export const MAX_CONNECTIONS = 1_000;
 
 /** The requested port is in use by another process. */

@@ -19,7 +19,7 @@ type Options = Pick<SessionOptions, "namespace" | "name" | "writer" | "clock" | 
  */
 export class RunExits {
   readonly #options: Options;
-  /** Of the last two runs, because a process can exit before it has stored the exit of the one before. */
+  /** The exits of the last two runs, because a process can exit before it has stored the exit of the one before. */
   #exits: readonly RunExit[] = [];
   #lastWrite: Promise<unknown> | undefined;
 

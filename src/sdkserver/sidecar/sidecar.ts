@@ -65,7 +65,7 @@ export class SidecarError extends Error {
 
 /** Time allowed to flush pending changes at shutdown. */
 const STOP_BUDGET_MS = 1000;
-/** Shared by lists, patches and events. The watch has its own connection. */
+/** The connections that are shared by lists, patches and events. The watch has its own connection. */
 export const SIDECAR_CONNECTIONS = 2;
 
 /**

@@ -36,10 +36,10 @@ export type ContainerState =
       readonly kind: "running";
       readonly containerID: string;
       readonly startedAt: number;
-      /** Its startup probe succeeded, or it has none. */
+      /** The container's startup probe succeeded, or it has none. */
       readonly started: boolean;
       readonly ready: boolean;
-      /** Its liveness or startup probe reached the failure threshold. */
+      /** The container's liveness or startup probe reached the failure threshold. */
       readonly failed: boolean;
       readonly stopping?: Stopping;
     }

@@ -21,7 +21,7 @@ import { awaitLaunch, contactOf, type Supervision, supervise } from "./supervise
 export interface PodContainersOptions extends ChecksOptions {
   /** Runs every container that has no handler of its own. */
   readonly runtime: ContainerRuntime;
-  /** By container name. */
+  /** The runtimes of the containers that the agent runs itself, by container name. */
   readonly handlers: ReadonlyMap<string, ContainerRuntime>;
   /** What the run with this container ID has used. */
   readonly usageOf?: (containerID: string) => RunUsage | undefined;
@@ -170,7 +170,7 @@ export class PodContainers {
     } else if (this.#starts.signal.aborted) {
       this.#set(name, { state: NOT_STARTED });
     } else if (awaitsLaunch(pod(), name) && isShownRunning(pod(), name)) {
-      // Its server may be Ready, and would take players without being able to start a game.
+      // The Pod's server may be Ready, and would take players without being able to start a game.
       const end = { exitCode: 128, reason: "StartError", message: result.message, finishedAt: clock.now() };
       this.#ended(name, end, undefined);
     } else {

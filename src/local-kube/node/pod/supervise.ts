@@ -14,9 +14,9 @@ export interface Supervision {
   /** Counted from 1. A `Launch` gives its own number. */
   readonly run: number;
   readonly graceMs: number;
-  /** Of all containers of the pod. */
+  /** The ports of all containers of the pod. */
   readonly ports?: readonly ContainerPort[];
-  /** On which the game listens, unless a `Launch` names a port. */
+  /** The port on which the game listens, unless a `Launch` names a port. */
   readonly gamePort?: number | undefined;
   /** Undefined while the handler is not running. */
   readonly handler: () => ReportRun | undefined;

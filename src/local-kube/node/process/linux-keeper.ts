@@ -75,7 +75,7 @@ const RETRY_MS = 500;
 const MAX_CATCH_UP_MS = 30_000;
 const LATE_MS = 2000;
 const KILLED = 137;
-/** Assumed for a held keeper that could not note its command's exit code. */
+/** The exit code that is assumed for a held keeper that could not note its command's exit code. */
 const TERMINATED = 143;
 
 export async function killLeftovers(pids: readonly number[]): Promise<void> {

@@ -58,7 +58,7 @@ export interface LinuxProcessHostOptions {
   readonly clock: Clock;
   /** Gets the steps of each stop. */
   readonly log?: Logger;
-  /** Any POSIX shell. Default `/bin/sh`. */
+  /** The keepers' shell, which can be any POSIX shell. Default `/bin/sh`. */
   readonly shell?: string;
   /** Delay after a run ends before processes that left its group are killed. Default 5 s. */
   readonly straySweepMs?: number;

@@ -73,7 +73,7 @@ function respond(response: KeeperResponse): Promise<unknown> {
   return new Promise((resolve) => process.send?.(response, undefined, undefined, resolve));
 }
 
-/** Also kills what is left of the run. On Windows, Node.js kills its direct children when it exits. */
+/** Exits, and kills what is left of the run. On Windows, Node.js kills its direct children when it exits. */
 function exit(): never {
   server.close();
   if (process.platform !== "win32") killTree(process.pid);

@@ -10,7 +10,7 @@ import { exitFileOf, gameFileOf, keeperFileOf, logFileOf, notesFileOf, type Proc
 
 /** The content of `RUN.keeper`, which only the portable host uses. */
 export interface KeeperRecord {
-  /** As it was at the start. It differs from the present one in a folder that was moved or copied. */
+  /** The run file's path as it was at the start. It differs from the present one in a folder that was moved or copied. */
   readonly runFile: string;
   /** Accepts connections for as long as the keeper runs. The name is random, so it is never reused. */
   readonly socket: string;
@@ -29,7 +29,7 @@ export interface RunNote {
   readonly verdict?: StopVerdict;
   /** A process that has had its request to stop. */
   readonly asked?: string;
-  /** Of a command that has exited during a stop. */
+  /** The exit code of a command that has exited during a stop. */
   readonly exitCode?: number;
   /** The ports, such as `UDP/7000`, that another program had when the run started. */
   readonly takenPorts?: readonly string[];
@@ -63,7 +63,7 @@ export function logStopSteps(runFile: string, steps: readonly string[]): void {
   }
 }
 
-/** Also true for an empty file. */
+/** True if the file ends with a line break, or is empty. */
 function endsWithLineBreak(file: string): boolean {
   const [descriptor, last] = [openSync(file, "r"), Buffer.from("\n")];
   try {
@@ -95,7 +95,7 @@ export function readNotes(runFile: string): RunNote[] {
 export const verdictIn = (notes: readonly RunNote[]): StopVerdict =>
   Object.assign({}, ...notes.map(({ verdict }) => verdict));
 
-/** For a run without a stop target that has ended. */
+/** Whether a script has hidden the game's exit code, in an ended run without a stop target. */
 export function hidesGameCode(runFile: string): boolean {
   const notes = readNotes(runFile);
   return isGameCodeUnseen(verdictIn(notes), ...notes.flatMap(({ seen, watch }) => [seen, watch]));

@@ -4,7 +4,10 @@ import { procFile } from "#supervision/process-tree.ts";
 
 const FIRST_TO_BE_KILLED = "1000";
 
-/** Any user may raise the score of their processes, and lower it again to the one that they inherited. */
+/**
+ * Changes how readily the kernel kills these processes. Any user may raise the score of their processes, and lower it
+ * again to the one that they inherited.
+ */
 export function preferToKill(pids: readonly number[], isPreferred: boolean): void {
   const score = isPreferred ? FIRST_TO_BE_KILLED : procFile(process.pid, "oom_score_adj");
   // The process may have exited.

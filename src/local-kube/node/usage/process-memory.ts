@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { survivingThread } from "#runtime/proc-files.ts";
 import { procFile } from "#supervision/process-tree.ts";
 
-/** Of a field such as `RssAnon:   148 kB`, in bytes. 0 if it is missing. */
+/** The value of a field such as `RssAnon:   148 kB`, in bytes. 0 if it is missing. */
 function field(text: string, name: string): number {
   const at = text.indexOf(`\n${name}:`);
   return at < 0 ? 0 : Number.parseInt(text.slice(at + name.length + 2, at + name.length + 32), 10) * 1024;
@@ -20,9 +20,9 @@ export function countedBytes(pid: number): number {
 }
 
 export interface WalkedMemory {
-  /** Its own pages, and its part of each shared one. */
+  /** The process's own pages, and its part of each shared one. */
   readonly share: number;
-  /** Its anonymous pages, whoever shares them. */
+  /** The process's anonymous pages, whoever shares them. */
   readonly anonymous: number;
 }
 
