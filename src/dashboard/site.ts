@@ -17,7 +17,7 @@ export const MAX_BODY_BYTES = 64 * 1024;
 /** The page is always served from the build, even when this file runs from source. */
 const ASSET_FOLDER = join(import.meta.dirname, import.meta.filename.endsWith(".ts") ? "../../dist" : ".");
 
-/** By route. They hold no cluster data, so they need no session. */
+/** The static files, by route. They hold no cluster data, so they need no session. */
 export function loadAssets(): ReadonlyMap<string, BytesResponse> {
   if (!existsSync(join(ASSET_FOLDER, "dashboard.html")))
     throw new StadionError("Usage", 'the dashboard\'s page has not been built: run "npm run build" in the checkout');

@@ -18,7 +18,7 @@ import { unusable } from "./connection.ts";
 
 /** A suspended supervisor accepts connections, but never responds. */
 const GREETING_TIMEOUT_MS = 10_000;
-/** More than a line with the token needs. */
+/** The longest line from a client, with room for the token. */
 const MAX_LINE_BYTES = 1024;
 
 const stopSocket = (dataDir: string): string => join(resolve(dataDir), "stop.sock");

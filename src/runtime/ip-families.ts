@@ -29,7 +29,7 @@ export function refusesIPv4(listened: string): boolean {
   return isFree;
 }
 
-/** Link-local addresses do not count, because a Pod can have one in a family that its cluster lacks. */
+/** The Pod's IP families. Link-local addresses do not count, because a Pod can have one in a family that its cluster lacks. */
 const podFamilies = (): readonly string[] =>
   Object.values(attempt(networkInterfaces) ?? {}).flatMap((each = []) =>
     each.flatMap(({ address, family, internal }) => (internal || /^(fe80:|169\.254\.)/.test(address) ? [] : family)),

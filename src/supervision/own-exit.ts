@@ -67,7 +67,7 @@ export class OwnExitWatch {
       });
   }
 
-  /** A loop may start the game again, and a daemon's child may have taken its port over. */
+  /** Forgets the exit if a game runs again. A loop may start the game again, and a daemon's child may have taken its port over. */
   async #forgetAtRestart(program: Program, first: number): Promise<void> {
     const { port, clock, signal } = this.#options;
     for (const exit = this.#last; this.#last === exit && !signal.aborted;) {

@@ -4,7 +4,7 @@ import type { Logger } from "#runtime/logger.ts";
 import { otlpEndpointIn } from "#runtime/otlp-endpoint.ts";
 import type { openTracer, Tracer } from "./otlp-tracer.ts";
 
-/** Undefined if tracing is off. A bad setting only turns it off, because it must not cost players their matches. */
+/** The tracer, or undefined if tracing is off. A bad setting only turns it off, because it must not cost players their matches. */
 export async function loadTracer(serviceName: string, log: Logger): Promise<Tracer | undefined> {
   const endpoint = otlpEndpointIn(process.env);
   if (endpoint.state === "off") return undefined;

@@ -76,7 +76,7 @@ export function compileSelectors(
   });
 }
 
-/** Distributed scheduling without priorities has no order. */
+/** True if the selector has no order, as with Distributed scheduling without priorities. */
 const isRandom = ({ preference }: CompiledSelector): boolean =>
   !preference.packed && preference.priorities.length === 0;
 

@@ -73,7 +73,7 @@ export const KILLS = {
   early: "was killed before its grace period ended",
 } as const;
 
-/** A newer controller may know more failures. */
+/** Describes a failed stop. A newer controller may know more failures. */
 export function failedStopText(failure: StopFailure, gracePeriodEnded?: boolean): string {
   if (failure === "Killed" && gracePeriodEnded !== undefined) return gracePeriodEnded ? KILLS.late : KILLS.early;
   return memberOf(STOP_FAILURES, failure) ?? "failed to stop";

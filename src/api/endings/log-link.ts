@@ -53,7 +53,7 @@ const encoded = (value: string): string =>
     (each) => `%${each.charCodeAt(0).toString(16).toUpperCase()}`,
   );
 
-/** Undefined without a valid template, and if a value that it needs is unknown or unsafe. Callers choose match IDs. */
+/** The link to a log. Undefined without a valid template, and if a value that it needs is unknown or unsafe. Callers choose match IDs. */
 export function logLinkOf(template: string | undefined, subject: LogSubject): string | undefined {
   if (!template || !isLogUrl(template)) return undefined;
   const { namespace, server, matchId, times } = subject;

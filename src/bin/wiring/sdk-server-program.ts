@@ -111,7 +111,7 @@ async function sidecar(
   }
 }
 
-/** Local mode writes human-readable output instead of JSON. */
+/** True in local mode, which writes human-readable output instead of JSON. */
 const isLocal = (argv: readonly string[]): boolean => argv.some((word) => /^--(local|test)\b/.test(word));
 
 /** When launched as a `stadion` subcommand, it uses the CLI's error format and exit codes. */

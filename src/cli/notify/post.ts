@@ -12,7 +12,7 @@ const MAX_BODY_BYTES = 4096;
 export interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** Empty if it is long or cut off. It can quote the URL. */
+  /** The response's body, or empty if it is long or cut off. It can quote the URL. */
   readonly text: string;
 }
 

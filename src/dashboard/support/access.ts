@@ -13,7 +13,7 @@ import { SIGN_IN_NEEDED } from "../protocol.ts";
 export const MIN_TOKEN_LENGTH = 32;
 export const SESSION_SECONDS: number = 12 * 3600;
 export const RELOAD_MS = 2000;
-/** With this prefix, a browser accepts the cookie only over HTTPS, and no sibling domain can set it. */
+/** The session's cookie. With this prefix, a browser accepts the cookie only over HTTPS, and no sibling domain can set it. */
 const COOKIE = "__Host-stadion-session";
 
 /** Rejects a host name that is not listed, and requests from other origins. A proxy may leave out or change the port. */
@@ -44,7 +44,7 @@ export async function readToken(file: string): Promise<string> {
 /** A session is its expiry time, signed with the token. It outlasts a restart, and ends when the token changes. */
 export class Sessions {
   readonly #clock: Clock;
-  /** Their responses may be streams, which must end with their session. */
+  /** The admitted requests. Their responses may be streams, which must end with their session. */
   readonly #admitted = new Set<IncomingMessage>();
   /** Undefined while the file has no valid token. */
   #token: string | undefined;

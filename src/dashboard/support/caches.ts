@@ -9,7 +9,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { type Caches, ClusterCache } from "../cluster-cache.ts";
 import type { Readers } from "../view-query.ts";
 
-/** Also watches what a page of `stadion dashboard` watches for itself. */
+/** A namespace's cache, which also watches what a page of `stadion dashboard` watches for itself. */
 class NamespaceCache extends ClusterCache {
   readonly readers: Readers;
 

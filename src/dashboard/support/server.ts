@@ -40,7 +40,7 @@ export interface SupportOptions {
   readonly namespaces: readonly [string, ...string[]];
   /** The cluster's name on the page, unless its allocation policies give one. */
   readonly cluster: string;
-  /** Is given the connection that it must read with. */
+  /** Reads a match's log, through the connection that it is given. */
   readonly matchLog: (connection: { readonly client: Client; readonly transport: Transport }) => Backend["matchLog"];
   /** Writes a line to the program's log. */
   readonly report: (message: string) => void;

@@ -14,7 +14,7 @@ interface Subject extends Omit<LogSubject, "times"> {
   readonly hasEnded: boolean;
 }
 
-/** Undefined if the operator has set no template, or it cannot be read. Most clusters have none, so that is no warning. */
+/** The link to a log. Undefined if the operator has set no template, or it cannot be read. Most clusters have none, so that is no warning. */
 export async function findLogLink({ transport, signal }: Source, subject: Subject): Promise<string | undefined> {
   const { namespace, timeline, hasEnded } = subject;
   const list = await transport

@@ -22,7 +22,7 @@ import type { FoundMatch } from "../ends/find-match.ts";
 export interface Warnings {
   /** About recent stops that may have lost a save. */
   readonly stopWarnings?: readonly string[] | undefined;
-  /** About recent SDK calls, exits and ports that can spoil a match. */
+  /** The warnings about recent SDK calls, exits and ports that can spoil a match. */
   readonly gameWarnings?: readonly string[] | undefined;
 }
 

@@ -5,7 +5,7 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import { bind, firstAddress } from "./bind.ts";
 
-/** Plain data, because another bundle may take the port over. */
+/** A port that was opened early. It is plain data, because another bundle may take the port over. */
 export interface EarlyPort {
   readonly server: Server;
   /** The accepted connections, oldest first. Nothing is read from them, so the kernel limits what their clients can send. */

@@ -41,7 +41,7 @@ export const ELIGIBILITY = {
   nodeTerminating: { rank: "Never", reason: "node is out of service" },
   nodeUnavailable: { rank: "Never", reason: "node is out of service" },
   disconnected: { rank: "Never", reason: "SDK stream is lost" },
-  /** Ready, in a set that starts no more matches. */
+  /** A Ready server in a set that starts no more matches. */
   closed: { rank: "Never", reason: "about to be deleted" },
   deleting: { rank: "Never", reason: "being deleted" },
 } as const satisfies Record<string, Eligibility>;

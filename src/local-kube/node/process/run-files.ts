@@ -33,7 +33,7 @@ export interface RunNote {
   readonly exitCode?: number;
   /** The ports, such as `UDP/7000`, that another program had when the run started. */
   readonly takenPorts?: readonly string[];
-  /** Of a run with a memory limit. See `RunningProcess`. */
+  /** Set for a run with a memory limit. See `RunningProcess`. */
   readonly countsThreads?: true;
   /** Processes that end with the run, although they may lack its variable and its session. */
   readonly claimed?: readonly ProcessIdentity[];
