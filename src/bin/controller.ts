@@ -53,8 +53,9 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
   const observers: Runnable[] = [];
   if (metrics) {
     const { stateMetrics } = await import("#controllers/metrics/state-metrics.ts");
-    const { informers, autoscalers, endings } = wired;
-    observers.push(stateMetrics(metrics.registry, { ...informers, autoscalers, endings, taints, gates, clock }));
+    const { informers, autoscalers, demands, endings } = wired;
+    const sources = { ...informers, autoscalers, demands, endings, taints, gates, clock };
+    observers.push(stateMetrics(metrics.registry, sources));
   }
   watchWorkers(health, wired.controllers);
 

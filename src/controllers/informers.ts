@@ -6,8 +6,10 @@ import { ALL_RESTARTING, restartSettings } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Container, ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
+import { cpuAndMemoryOf } from "#api/core/pod-requests.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import { LAST_USAGE_CONDITION } from "#api/core/usage.ts";
+import { attempt } from "#api/meta/attempt.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Client } from "#kube/client.ts";
@@ -82,7 +84,7 @@ const KEPT_CONDITIONS = ["PodScheduled", "DisruptionTarget", ALL_RESTARTING, LAS
 
 /**
  * Keeps only the Pod fields that controllers use, so that a cache of 10,000 Pods stays small. The status message is set
- * to the cause of failure.
+ * to the cause of failure, and `spec.resources` to the requests of the whole Pod.
  */
 export function trimPod(pod: Pod): Pod {
   const { name, namespace, uid, resourceVersion, labels, annotations, ownerReferences } = pod.metadata;
@@ -116,6 +118,7 @@ export function trimPod(pod: Pod): Pod {
       ...(pod.spec.initContainers && { initContainers: sidecarIn(pod.spec.initContainers) }),
       ...(nodeName && { nodeName }),
       ...(restartPolicy && { restartPolicy }),
+      resources: { requests: attempt(() => cpuAndMemoryOf(pod)) },
     },
     status: {
       phase,

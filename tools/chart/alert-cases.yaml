@@ -250,17 +250,22 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 17m
         exp_samples: []
-  - name: on Kubernetes, the extensions are missing and a fleet is all in use
+  - name: on Kubernetes, the extensions are missing, and one of two full fleets refuses players
     input_series:
       - { series: 'up{agones_dev_role="controller"}', values: 1+0x40 }
       - { series: "agones_nodes_count", values: 1+0x40 }
       - { series: 'agones_fleets_replicas_count{name="world", type="ready"}', values: 0+0x40 }
       - { series: 'agones_fleets_replicas_count{name="world", type="allocated"}', values: 1+0x40 }
       - { series: 'agones_fleets_replicas_count{name="world", type="desired"}', values: 1+0x40 }
+      - { series: 'stadion_fleet_refused_calls{name="world"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="arena", type="ready"}', values: 0+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="arena", type="allocated"}', values: 9+0x40 }
+      - { series: 'agones_fleets_replicas_count{name="arena", type="desired"}', values: 9+0x40 }
+      - { series: 'stadion_fleet_refused_calls{name="arena"}', values: 3+0x40 }
     interval: 1m
     promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
         eval_time: 5m
         exp_samples:
           - { labels: '{alertname="StadionExtensionsDown"}', value: 1 }
-          - { labels: '{alertname="StadionFleetExhausted"}', value: 1 }
+          - { labels: '{alertname="StadionFleetExhausted", name="arena"}', value: 1 }

@@ -29,6 +29,9 @@ const mean = (histogram: string, filter = "", by = ""): string =>
   `${rate(`${histogram}_sum{${filter}}`, by)} / ${rate(`${histogram}_count{${filter}}`, by)}`;
 const share = (gauge: string, part: string, whole: string): string =>
   `sum by (name) (${gauge}{${FLEET},type="${part}"}) / sum by (name) (${gauge}{${FLEET},type="${whole}"})`;
+/** Both sides drop the instance, which changes with the leading controller. */
+const requestedCores = (states: string): string =>
+  `${rate(`stadion_fleet_server_seconds_total{${IN_FLEET},type=~"${states}"}`, "namespace, fleet_name")} * max by (namespace, fleet_name) (stadion_fleet_server_request_cores)`;
 /** Limits a generic process metric to Stadion's Pods. */
 const perPod = (query: string): Panel["queries"] => ({
   "{{agones_dev_role}}{{multicluster_agones_dev_role}} {{instance}}": `${query} and on (job, instance) stadion_event_loop_delay_seconds`,
@@ -60,6 +63,10 @@ export const DASHBOARDS: readonly Dashboard[] = [
       panel("Nodes", "short", {
         "with game servers": 'max(agones_nodes_count{empty="false"})',
         empty: 'max(agones_nodes_count{empty="true"})',
+      }),
+      panel("Core-hours requested per hour", "short", {
+        "{{namespace}}/{{fleet_name}} in matches": requestedCores("Allocated"),
+        "{{namespace}}/{{fleet_name}} idle": requestedCores("Scheduled|RequestReady|Ready|Reserved|Shutdown|Unhealthy"),
       }),
     ],
   },

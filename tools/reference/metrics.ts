@@ -8,8 +8,9 @@ import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { NODES } from "#api/core/resources.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { creationMetrics } from "#controllers/metrics/creation-metrics.ts";
 import { stateMetrics } from "#controllers/metrics/state-metrics.ts";
@@ -84,6 +85,8 @@ function registerStateMetrics(registry: Registry): void {
     fleets: cache(FLEETS),
     autoscalers: cache(FLEETAUTOSCALERS),
     nodes: cache(NODES),
+    pods: cache(PODS),
+    demands: cache(ALLOCATIONDEMANDS),
     gates: featureGates({ PlayerTracking: true }),
     clock,
   });

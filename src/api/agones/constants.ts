@@ -7,6 +7,8 @@ export const ROLE_GAMESERVER = "gameserver";
 export const GAMESERVER_LABEL = "agones.dev/gameserver";
 export const GAMESERVERSET_LABEL = "agones.dev/gameserverset";
 export const FLEET_LABEL = "agones.dev/fleet";
+/** Names the fleet on a Pod. With `FLEET_LABEL`, a Service or NetworkPolicy for Pods whose template sets it would select more Pods. */
+export const POD_FLEET_LABEL = "stadion.dev/fleet";
 export const SAFE_TO_EVICT_LABEL = "agones.dev/safe-to-evict";
 /**
  * On the new version's GameServerSet while a canary is in progress or a rollout is aborted: the percentage of the

@@ -1,8 +1,8 @@
 /** Computes a pod's resource requests and host ports. */
 
-import { parseQuantity } from "../meta/quantity.ts";
+import { parseQuantity, quantityToString } from "../meta/quantity.ts";
 import type { Node } from "./node.ts";
-import type { Container, Pod } from "./pod.ts";
+import type { Container, Pod, ResourceList } from "./pod.ts";
 
 /** Amounts by resource name, in units of 10^−9. */
 export type Amounts = ReadonlyMap<string, bigint>;
@@ -30,6 +30,17 @@ export function requestsOf(pod: Pod, onProcessNode: boolean): Amounts {
     if (container.restartPolicy === "Always") sidecars = own;
   }
   return most(starting, pod.spec.containers.map(requestOf).reduce(sum, sidecars));
+}
+
+/** What Kubernetes reserves for the pod. A request of the whole pod replaces those of its containers. */
+export function cpuAndMemoryOf(pod: Pod): ResourceList {
+  const [containers, { resources, overhead }] = [requestsOf(pod, false), pod.spec];
+  const totalOf = (name: string): string => {
+    const own = resources?.requests?.[name];
+    const nano = own === undefined ? (containers.get(name) ?? 0n) : parseQuantity(own).nano;
+    return quantityToString({ nano: nano + parseQuantity(overhead?.[name] ?? 0).nano, format: "DecimalSI" });
+  };
+  return { cpu: totalOf("cpu"), memory: totalOf("memory") };
 }
 
 function amounts({ resources }: Container, onProcessNode: boolean): Amounts {

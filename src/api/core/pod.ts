@@ -147,6 +147,8 @@ export interface PodSpec {
   readonly priority?: number;
   readonly preemptionPolicy?: string;
   readonly activeDeadlineSeconds?: number;
+  readonly resources?: ResourceRequirements;
+  readonly overhead?: ResourceList;
   readonly volumes?: readonly Volume[];
   readonly securityContext?: Readonly<Record<string, unknown>>;
 }

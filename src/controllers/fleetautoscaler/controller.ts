@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { AllocationDemand } from "#api/allocation/coordination.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
@@ -88,7 +89,9 @@ export function autoscalingOf(
  * Scales Fleets according to their FleetAutoscalers, each at its own interval. Policies are evaluated in the
  * background, so an unresponsive webhook delays only its own autoscaler, which sends one request at a time.
  */
-export function createFleetAutoscalerController(options: FleetAutoscalerOptions): Controller {
+export function createFleetAutoscalerController(
+  options: FleetAutoscalerOptions,
+): Controller & { readonly demands: Informer<AllocationDemand> } {
   const { autoscalers, informers, clock, log, metrics, workers } = options;
   autoscalers.addIndex(BY_FLEET, (autoscaler) => [fleetKey(autoscaler)]);
   const reconciler = new FleetAutoscalerReconciler(options, (key) => controller.enqueue(key));
@@ -116,6 +119,7 @@ export function createFleetAutoscalerController(options: FleetAutoscalerOptions)
   informers.fleets.addHandler({ add: (fleet) => reconciler.wake(objectKey(fleet)) });
   return {
     name: controller.name,
+    demands: reconciler.demand.informer,
     enqueue: (key) => controller.enqueue(key),
     enqueueAfter: (key, ms) => controller.enqueueAfter(key, ms),
     healthy: () => controller.healthy(),

@@ -86,7 +86,13 @@ interface Registered {
 function registered(): readonly Registered[] {
   const registry = new Registry();
   const sources = { gameServers: empty, gameServerSets: empty, fleets: empty, autoscalers: empty, nodes: empty };
-  stateMetrics(registry, { ...sources, gates: featureGates({ PlayerTracking: true }), clock: new FakeClock() });
+  stateMetrics(registry, {
+    ...sources,
+    pods: empty,
+    demands: empty,
+    gates: featureGates({ PlayerTracking: true }),
+    clock: new FakeClock(),
+  });
   creationMetrics(registry);
   clientMetrics(registry);
   workQueueMetrics(registry);

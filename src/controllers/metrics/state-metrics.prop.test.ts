@@ -95,7 +95,14 @@ test("a scrape lists no servers, and equals a recount, also after missed events"
       await caches.start();
       await caches.apply(before);
       const registry = new Registry();
-      stateMetrics(registry, { ...informers, autoscalers, clock, gates: featureGates({ PlayerTracking: true }) });
+      const demands = { lister: { list: () => [] } } as never;
+      stateMetrics(registry, {
+        ...informers,
+        autoscalers,
+        demands,
+        clock,
+        gates: featureGates({ PlayerTracking: true }),
+      });
       const occupancy = new NodeOccupancy(informers);
       for (const each of batches) {
         await caches.apply(each);

@@ -3,15 +3,17 @@ import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { GAMESERVER_STATES, type GameServer, type GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import type { AllocationDemand } from "#api/allocation/coordination.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
+import type { Pod } from "#api/core/pod.ts";
 import { controllerOf, controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
 import { withMatchId, withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
-import { BY_NODE } from "../informers.ts";
+import { BY_NODE, trimPod } from "../informers.ts";
 import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
 import { stateMetrics } from "./state-metrics.ts";
 
@@ -57,6 +59,8 @@ function setUp(gates = featureGates()) {
     fleets: new FakeInformer<Fleet>(),
     autoscalers: new FakeInformer<FleetAutoscaler>(),
     nodes: new FakeInformer<Node>(),
+    pods: new FakeInformer<Pod>(),
+    demands: new FakeInformer<AllocationDemand>(),
     gates,
     clock: new FakeClock(Date.parse("2030-01-01T00:01:00Z")),
   };
@@ -452,15 +456,17 @@ test("a rollout's phase and canary are reported, and a fleet without a canary ha
     metadata: { name: "castle", namespace: "default" },
     status: { rollout: { phase: "Complete", reason: "Complete" } },
   });
-  expect((await registry.metrics()).split("\n").filter((line) => line.startsWith("stadion_fleet_"))).toEqual([
-    'stadion_fleet_rollout_phase{name="arena",namespace="default",phase="Aborted",reason="MatchesFailed"} 1',
-    'stadion_fleet_rollout_phase{name="castle",namespace="default",phase="Complete",reason="Complete"} 1',
-    'stadion_fleet_canary_weight{name="arena",namespace="default"} 0',
-    'stadion_fleet_canary_matches{name="arena",namespace="default",version="canary",outcome="completed"} 4',
-    'stadion_fleet_canary_matches{name="arena",namespace="default",version="canary",outcome="failed"} 5',
-    'stadion_fleet_canary_matches{name="arena",namespace="default",version="stable",outcome="completed"} 79',
-    'stadion_fleet_canary_matches{name="arena",namespace="default",version="stable",outcome="failed"} 1',
-  ]);
+  expect((await registry.metrics()).split("\n").filter((line) => /^stadion_fleet_(rollout|canary)/.test(line))).toEqual(
+    [
+      'stadion_fleet_rollout_phase{name="arena",namespace="default",phase="Aborted",reason="MatchesFailed"} 1',
+      'stadion_fleet_rollout_phase{name="castle",namespace="default",phase="Complete",reason="Complete"} 1',
+      'stadion_fleet_canary_weight{name="arena",namespace="default"} 0',
+      'stadion_fleet_canary_matches{name="arena",namespace="default",version="canary",outcome="completed"} 4',
+      'stadion_fleet_canary_matches{name="arena",namespace="default",version="canary",outcome="failed"} 5',
+      'stadion_fleet_canary_matches{name="arena",namespace="default",version="stable",outcome="completed"} 79',
+      'stadion_fleet_canary_matches{name="arena",namespace="default",version="stable",outcome="failed"} 1',
+    ],
+  );
 });
 
 test("held seats are a gauge, and only expiries after the start are counted", async () => {
@@ -496,4 +502,75 @@ test("the counters of a fleet, and of servers without one, are 0 before their fi
         labels: { ...labels, fleet_name, namespace: "default" },
         value: 0,
       });
+});
+
+/** The values that are not zero, by the values of their labels. */
+async function valuesOf(registry: Registry, name: string): Promise<Record<string, number>> {
+  const { values = [] } = (await registry.getSingleMetric(name)?.get()) ?? {};
+  return Object.fromEntries(
+    values.flatMap(({ labels, value }) => (value ? [[Object.values(labels).join(), value]] : [])),
+  );
+}
+
+test("server-seconds follow each change of state, also between two scrapes", async () => {
+  const { gameServers, registry, clock } = setUp();
+  const seconds = () => valuesOf(registry, "stadion_fleet_server_seconds_total");
+  for (const name of ["a", "b"]) gameServers.put(inFleet(name, "Ready"));
+  await clock.advance(10_000);
+  gameServers.put(inFleet("a", "Allocated"));
+  await clock.advance(2500);
+  gameServers.put(inFleet("a", "Allocated", "arena", { address: "192.0.2.1" }));
+  await clock.advance(500);
+  gameServers.remove(inFleet("a", "Allocated"));
+  await clock.advance(7000);
+  expect(await seconds()).toEqual({ "Ready,arena,default": 30, "Allocated,arena,default": 3 });
+  await clock.advance(1000);
+  expect(await seconds()).toEqual({ "Ready,arena,default": 31, "Allocated,arena,default": 3 });
+  gameServers.remove(inFleet("b", "Ready"));
+  await clock.advance(3_600_000);
+  expect(await registry.metrics()).not.toContain('fleet_name="arena"');
+});
+
+test("a fleet's requests are the average of its whole Pods, and outlast them", async () => {
+  const { gameServers, pods, registry } = setUp();
+  const requests = async () => [
+    (await valuesOf(registry, "stadion_fleet_server_request_cores"))["arena,default"],
+    (await valuesOf(registry, "stadion_fleet_server_request_bytes"))["arena,default"],
+  ];
+  const container = (name: string, cpu: string) => ({ name, resources: { requests: { cpu, memory: "1Gi" } } });
+  const pod = (name: string, more: Partial<Pod["spec"]> = {}): Pod =>
+    trimPod({
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name, namespace: "default" },
+      spec: {
+        initContainers: [{ ...container("sidecar", "250m"), restartPolicy: "Always" }],
+        containers: [container("game", "1")],
+        ...more,
+      },
+    });
+  // Either cache can be the first to have its object.
+  pods.put(pod("a"));
+  for (const name of ["a", "b"]) gameServers.put(inFleet(name, "Ready"));
+  expect(await requests()).toEqual([1.25, 2 * 2 ** 30]);
+  pods.put(pod("b", { resources: { requests: { cpu: "3" } }, overhead: { cpu: "250m" } }));
+  expect(await requests()).toEqual([2.25, 2 * 2 ** 30]);
+  gameServers.remove(inFleet("a", "Ready"));
+  pods.remove(pod("b"));
+  expect(await requests()).toEqual([3.25, 2 * 2 ** 30]);
+});
+
+test("a fleet's refused calls are those of every replica that found no server, for a minute", async () => {
+  const { fleets, demands, registry, clock } = setUp();
+  fleets.put(fleetOf("arena", 1));
+  const group = { fleet: "arena", outcome: "NoServer", counts: { [clock.now() / 1000]: 2 }, lastTime: "" } as const;
+  const others = [{ outcome: "Served" }, { outcome: "NoRoom" }, { passedOn: true }, { fleet: "typo" }] as const;
+  const recent = [group, ...others.map((each) => ({ ...group, ...each }))];
+  for (const name of ["one", "two"]) {
+    const metadata = { name, namespace: "default" };
+    demands.put({ apiVersion: "stadion.dev/v1", kind: "AllocationDemand", metadata, spec: { requests: [], recent } });
+  }
+  expect(await valuesOf(registry, "stadion_fleet_refused_calls")).toEqual({ "arena,default": 4 });
+  await clock.advance(90_000);
+  expect(await valuesOf(registry, "stadion_fleet_refused_calls")).toEqual({});
 });

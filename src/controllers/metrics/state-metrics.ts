@@ -15,18 +15,20 @@ import { countObjects, Sums } from "../running-totals.ts";
 import { adaptiveBufferMetrics } from "./adaptive-buffer-metrics.ts";
 import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscaler-samples.ts";
 import { capacityMetrics } from "./capacity-metrics.ts";
+import { type CostMetricsSources, costMetrics } from "./cost-metrics.ts";
 import { drainMetrics } from "./drain-metrics.ts";
 import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
 import { type FleetLabels, FleetSeries, fleetLabelsOf, labelsOfKey, seriesKeyOf } from "./fleet-series.ts";
 import { NodeOccupancy, playerSamples, type Sample, serversWithPlayers } from "./game-server-samples.ts";
+import { type RefusalMetricsSources, refusalMetrics } from "./refusal-metrics.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
 import { seatMetrics } from "./seat-metrics.ts";
 import { StateDurations } from "./state-durations.ts";
 
 /** Import this module lazily: its metrics library takes about 100 ms to load. */
 
-export interface StateMetricsSources extends EndingMetricsSources {
+export interface StateMetricsSources extends CostMetricsSources, EndingMetricsSources, RefusalMetricsSources {
   readonly gameServers: Informer<GameServer>;
   readonly gameServerSets: Informer<GameServerSet>;
   readonly fleets: Informer<Fleet>;
@@ -75,6 +77,8 @@ export function stateMetrics(registry: Registry, sources: StateMetricsSources): 
   adaptiveBufferMetrics(registry, () => sources.autoscalers.lister.list());
   drainMetrics(registry, sources);
   capacityMetrics(registry, sources);
+  refusalMetrics(registry, sources);
+  costMetrics(registry, sources, series);
   countTransitions(registry, sources, series);
   countAllocations(registry, sources, series);
   seatMetrics(registry, sources.gameServers, series);

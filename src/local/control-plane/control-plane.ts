@@ -112,6 +112,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   const state = stateMetrics(registry, {
     ...controllers.informers,
     autoscalers: controllers.autoscalers,
+    demands: controllers.demands,
     endings: controllers.endings,
     gates,
     clock,

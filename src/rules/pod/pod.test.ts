@@ -33,6 +33,19 @@ test("a minimal template produces a Pod with no extra fields", () => {
   );
 });
 
+test("a Pod names its fleet under a key of its own, unless its template sets that key", () => {
+  const labelsOf = (labels: Record<string, string>, own?: Record<string, string>) => {
+    const server = stored({}, { labels });
+    const template = { ...server.spec.template, metadata: { labels: own } };
+    const options = { gates: featureGates(), version: "1", sidecar };
+    return buildPod({ ...server, spec: { ...server.spec, template } }, options).metadata.labels;
+  };
+  const inFleet = { "agones.dev/fleet": "arena" };
+  expect(labelsOf(inFleet)).toEqual({ ...labelsOf({}), "stadion.dev/fleet": "arena" });
+  expect(labelsOf({})).not.toHaveProperty(["stadion.dev/fleet"]);
+  expect(labelsOf(inFleet, { "stadion.dev/fleet": "mine" })).toMatchObject({ "stadion.dev/fleet": "mine" });
+});
+
 test("leaves terminationMessagePolicy unset when recordOutput is false, and keeps the template's own value", () => {
   const options = { gates: featureGates(), version: "1", sidecar };
   const policyOf = ({ spec }: ReturnType<typeof buildPod>) => spec.containers[0]?.terminationMessagePolicy;

@@ -7,11 +7,13 @@ import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import { generic } from "#api/agones/cloud-product/generic.ts";
 import {
   CONTAINER_ANNOTATION,
+  FLEET_LABEL,
   GAMESERVER_LABEL,
   GRPC_HOST_ENV,
   GRPC_PORT_ENV,
   HTTP_PORT_ENV,
   PASSTHROUGH_ANNOTATION,
+  POD_FLEET_LABEL,
   ROLE_GAMESERVER,
   ROLE_LABEL,
   SDK_VERSION_ANNOTATION,
@@ -158,12 +160,14 @@ type Passthrough = ReadonlyMap<string, readonly number[]>;
 
 function podMetadata(gameServer: GameServer, passthrough: Passthrough, version: string): ObjectMeta {
   const { generateName: _, resourceVersion: __, uid: ___, ...template } = gameServer.spec.template.metadata ?? {};
-  const { name = "", namespace } = gameServer.metadata;
+  const { name = "", namespace, labels } = gameServer.metadata;
+  const fleet = labels?.[FLEET_LABEL];
   return {
     ...template,
     name,
     namespace,
     labels: {
+      ...(fleet && { [POD_FLEET_LABEL]: fleet }),
       ...template.labels,
       [ROLE_LABEL]: ROLE_GAMESERVER,
       [GAMESERVER_LABEL]: name,

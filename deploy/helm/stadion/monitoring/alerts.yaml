@@ -39,7 +39,7 @@ groups:
           summary: The health check {{ $labels.check }} is failing on {{ $labels.instance }}.
       - alert: StadionFleetExhausted
         # With a Counter or List policy, a fleet needs no Ready server while its Allocated ones hold the buffer.
-        # On one host, it is normal for a whole fleet to be in use, as with one world. Refusals have an alert of their own.
+        # It is normal for a whole fleet to be in use, as with one world, while it refuses nobody.
         expr: >-
           max by (namespace, name) (agones_fleets_replicas_count{type="ready"}) == 0
           and max by (namespace, name) (agones_fleets_replicas_count{type="desired"}) > 0
@@ -47,7 +47,7 @@ groups:
           unless (
           sum by (namespace, name) (agones_fleets_replicas_count{type=~"allocated|reserved"})
           >= max by (namespace, name) (agones_fleets_replicas_count{type="desired"})
-          and on () stadion_local_cluster)
+          unless max by (namespace, name) (stadion_fleet_refused_calls) > 0)
         for: 2m
         labels: {severity: critical}
         annotations:
