@@ -298,8 +298,12 @@ rules:
   - {apiGroups: [""], resources: [namespaces, nodes], verbs: [get, list, watch]}
   # The next rules find lost certificates. The Secret is a trust list, and has no keys.
   - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
-    resourceNames: [agones-mutation-webhook, agones-validation-webhook, zzz-agones-mutation-webhook]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [agones-mutation-webhook, zzz-agones-mutation-webhook]
+    verbs: [get]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingwebhookconfigurations]
+    resourceNames: [agones-validation-webhook]
     verbs: [get]
   - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], resourceNames: [v1.allocation.agones.dev], verbs: [get]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [allocator-client-ca], verbs: [get]}

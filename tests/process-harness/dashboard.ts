@@ -6,7 +6,7 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
-import { parse } from "yaml";
+import { parseAllDocuments } from "yaml";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 import type { Frame } from "#dashboard/protocol.ts";
@@ -51,10 +51,12 @@ interface Role {
   >[];
 }
 
-/** The read-only ClusterRole that the manual gives. */
-export function viewerRole(): Role {
-  const manual = readFileSync(new URL("../../docs/reference/dashboard.md", import.meta.url), "utf8");
-  return parse(/```yaml\n([^`]*kind: ClusterRole[^`]*)```/.exec(manual)?.[1] ?? "");
+/** The rules of the chart's two roles for viewers. */
+export function viewerRules(): Role["rules"] {
+  const install = readFileSync(new URL("../../deploy/manifests/stadion.yaml", import.meta.url), "utf8");
+  return parseAllDocuments(install)
+    .map((document): Role => document.toJS())
+    .flatMap(({ metadata, rules }) => (/^stadion-(cluster-)?viewer$/.test(metadata.name) ? rules : []));
 }
 
 export const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
