@@ -75,6 +75,27 @@ test("a healthy installation raises no alert", async () => {
   }, 60_000);
 });
 
+// It comes before the tests whose refusals raise StadionAllocationsFailing for five minutes.
+test("a world raises no critical alert, even while another fleet refuses players", async () => {
+  await cluster.apply(fleet("world", 1));
+  await untilReady(cluster, "world", 1);
+  const join = () => apiAllocator(cluster)("world", { exclusiveKey: "main" });
+  await retry(join);
+  await startMatch(cluster, "full");
+  const exhausted = async () => (await query('ALERTS{alertname="StadionFleetExhausted"}')).map(({ metric }) => metric);
+  await retry(async () => {
+    await join();
+    expect(await query('agones_fleets_replicas_count{name=~"world|full",type="allocated"} == 1')).toHaveLength(2);
+    expect(await query('ALERTS{severity="critical"}')).toEqual([]);
+  }, 120_000);
+  await retry(async () => {
+    await join();
+    await expect(apiAllocator(cluster)("full")).rejects.toThrow("UnAllocated");
+    expect(await exhausted()).toMatchObject([{ name: "full" }]);
+  }, 60_000);
+  await cluster.kubectl("delete", "fleet/world", "fleet/full");
+});
+
 test("every dashboard query returns data", async () => {
   await cluster.apply(autoscaler("arena", THREE_SERVERS));
   const matchmaker = new Matchmaker(cluster, "arena", [apiAllocator(cluster), await mtlsAllocator(cluster)]);
@@ -118,26 +139,6 @@ test("the panel and the guide give the cores that a fleet's Pods request, in mat
   }, 90_000);
   expect(await costOf("stadion_fleet_server_request_bytes")).toBe(64 * 2 ** 20);
   await cluster.kubectl("delete", "fleet/costly");
-});
-
-test("a world raises no critical alert, even while another fleet refuses players", async () => {
-  await cluster.apply(fleet("world", 1));
-  await untilReady(cluster, "world", 1);
-  const join = () => apiAllocator(cluster)("world", { exclusiveKey: "main" });
-  await retry(join);
-  await startMatch(cluster, "full");
-  const exhausted = async () => (await query('ALERTS{alertname="StadionFleetExhausted"}')).map(({ metric }) => metric);
-  await retry(async () => {
-    await join();
-    expect(await query('agones_fleets_replicas_count{name=~"world|full",type="allocated"} == 1')).toHaveLength(2);
-    expect(await query('ALERTS{severity="critical"}')).toEqual([]);
-  }, 120_000);
-  await retry(async () => {
-    await join();
-    await expect(apiAllocator(cluster)("full")).rejects.toThrow("UnAllocated");
-    expect(await exhausted()).toMatchObject([{ name: "full" }]);
-  }, 60_000);
-  await cluster.kubectl("delete", "fleet/world", "fleet/full");
 });
 
 test("an exhausted fleet and a broken autoscaler raise alerts", async () => {
