@@ -34,12 +34,14 @@ export function createReader(
   podTemplate?: readonly string[],
   required: readonly string[] = [],
 ): Reader {
-  const schema = withTemplates({
+  const outline = {
     type: "object",
     required: ["metadata", ...required],
     properties: { metadata: TemplateMetadata, spec, ...(status && { status }) },
-  } as unknown as JsonObject);
+  } as unknown as JsonObject;
+  let schema: JsonObject | undefined;
   return (json, prefix = "") => {
+    schema ??= withTemplates(outline);
     const read = podTemplate ? changedAt(json, podTemplate, canonicalQuantities) : json;
     const fault = typeError(schema, read);
     if (fault !== undefined) throw new DecodeError(`${prefix}${fault}`, { object: read });
