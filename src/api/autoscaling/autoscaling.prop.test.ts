@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { cases } from "#tests/random-cases.ts";
 import { featureGates } from "../agones/feature-gates.ts";
 import { type JsonObject, parseJson, stringifyJson } from "../meta/json.ts";
 import { canonicalTimes, defaultFleetAutoscaler } from "./defaults.ts";
@@ -78,6 +79,7 @@ describe("for any FleetAutoscaler that the schema allows", () => {
           expect(body).not.toMatch(/undefined|NaN|\[object/);
         }
       }),
+      { numRuns: cases(100) },
     );
   });
 
@@ -92,6 +94,7 @@ describe("for any FleetAutoscaler that the schema allows", () => {
           validateFleetAutoscaler(canonicalTimes(given), rules).map(({ field }) => field),
         );
       }),
+      { numRuns: cases(100) },
     );
   });
 
@@ -105,6 +108,7 @@ describe("for any FleetAutoscaler that the schema allows", () => {
         const capacities = [read, given].map(({ spec }) => spec.policy.counter?.maxCapacity);
         expect(capacities[0]).toBe(capacities[1]);
       }),
+      { numRuns: cases(100) },
     );
   });
 });

@@ -9,6 +9,7 @@ import { isControlledBy } from "#api/meta/object.ts";
 import { startingServers, timeLeft } from "#rules/fleet/start-problems.ts";
 import { nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { waitsForPlayers } from "#rules/gameserver/player-wait.ts";
+import { cases } from "#tests/random-cases.ts";
 import type { ControllerInformers } from "../informers.ts";
 import { batch, ChangingCaches, FLEET, SETS } from "../testing/changing-caches.ts";
 import { probationMs } from "./decide-health.ts";
@@ -88,6 +89,6 @@ test("an observation equals a recount, also after missed events", async () => {
         });
       }
     }),
-    { numRuns: 50 },
+    { numRuns: cases(50) },
   );
 });

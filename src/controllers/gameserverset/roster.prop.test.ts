@@ -14,6 +14,7 @@ import { RUN_ANNOTATION, WRAPPER_PLAYERS_ANNOTATION } from "#rules/match/keys.ts
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { cases } from "#tests/random-cases.ts";
 import { createControllerInformers } from "../informers.ts";
 import { PortAllocator } from "../ports/port-allocator.ts";
 import { portRanges } from "../ports/port-range.ts";
@@ -178,7 +179,7 @@ async function play(seed: number): Promise<readonly unknown[]> {
   return passes;
 }
 
-test.each(Array.from({ length: 8 }, (_, index) => FIRST_SEED + index))(
+test.each(Array.from({ length: cases(8) }, (_, index) => FIRST_SEED + index))(
   "a set acts as if it counted all of its servers in each pass, also when its watch lags or loses events (seed %i)",
   async (seed) => {
     using reads = vi.spyOn(Roster.prototype, "read");

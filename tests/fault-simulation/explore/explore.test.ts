@@ -18,9 +18,7 @@ async function expectMatches(seed: number): Promise<void> {
   expect(select(await run(seed), "finished").length).toBeGreaterThan(3);
 }
 
-test.for([8])("players get good matches with the features of seed %i", expectMatches);
-
-test.for([1, 3, 4, 6, 7])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
+test.for([1, 3, 4, 6, 7, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
 
 test.for([1576826347, 731900047, 731900019, 731900070, 426326498, 526326010, 526326070, 826326061, 926326051])(
   "seed %i breaks no rule",

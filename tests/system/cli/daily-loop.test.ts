@@ -17,7 +17,9 @@ async function startMatch(flags = "", fleet = "my-game") {
   return { name: status.gameServerName as string, address: status.address, port: status.ports[0].port };
 }
 
-test("delete --drain keeps the running match, refuses new allocations, and can be run again after Ctrl-C", async () => {
+test("delete --drain keeps the running match, refuses new allocations, and can be run again after Ctrl-C", {
+  tags: "slow",
+}, async () => {
   expect(await cluster.tryStadion(`apply -f ${file}`)).toMatchObject({ code: 0, err: "" });
   const match = await startMatch(" --key k");
   await using first = cluster.startStadion(`delete -f ${file} --drain`);

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
+import { cases } from "#tests/random-cases.ts";
 import { compileSchema } from "./compile.ts";
 
 const names = ["a", "b", "__proto__", "constructor", "metadata"] as const;
@@ -66,7 +67,7 @@ const compile = (spec: JsonObject) =>
 const text = (each: unknown) =>
   JSON.stringify(each, (_key, member) => (typeof member === "bigint" ? `${member}n` : member));
 const check = (predicate: (spec: JsonObject, given: JsonObject) => void) =>
-  fc.assert(fc.property(schema, object, predicate), { numRuns: 500 });
+  fc.assert(fc.property(schema, object, predicate), { numRuns: cases(500) });
 
 test("pruning is idempotent", async () => {
   await check((spec, given) => {
@@ -141,7 +142,7 @@ test("defaulting leaves a valid object valid", async () => {
       valid++;
       expect(compiled.validate(compiled.applyDefaults(pruned))).toEqual([]);
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   );
-  expect(valid).toBeGreaterThan(250);
+  expect(valid).toBeGreaterThan(cases(500) / 2);
 });
