@@ -26,9 +26,11 @@ async function readyServer(api: Session, name: string, spec: JsonObject = {}): P
   }
 }
 
-/** Masks the time and the write mark of an allocation. */
+/** Masks the times and the write mark of an allocation. */
 const timeless = (value: JsonObject): JsonValue =>
-  parseJson(stringifyJson(value).replaceAll(/(last-allocated|allocation-writes)":"[^"]*"/g, '$1":"(masked)"'));
+  parseJson(
+    stringifyJson(value).replaceAll(/(last-allocated|match-times|allocation-writes)":"[^"]*"/g, '$1":"(masked)"'),
+  );
 
 agree("allocating a server with label, counter and list changes, until none is left", async (api) => {
   await readyServer(api, "duel", {

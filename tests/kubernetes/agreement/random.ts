@@ -1,8 +1,9 @@
 /** Sends random requests to both servers, one at a time. */
 import type { JsonValue } from "#api/meta/json.ts";
+import { DEFAULT_KUBERNETES_VERSION, kubernetesVersion } from "../../../tools/kubernetes-tools.ts";
 import type { ApiResponse, ApiServer } from "./api-server.ts";
 import { differences } from "./differences.ts";
-import { normalised } from "./normalise.ts";
+import { normalised, withoutMessages } from "./normalise.ts";
 
 /** Options for fast-check. */
 export const RANDOM = {
@@ -27,5 +28,7 @@ export async function answersOf(
       return normalised({ status, warnings: [...warnings].toSorted(), body }, ["duel-"]);
     }),
   );
-  return { embedded, found: differences(kubernetes, embedded) };
+  if (kubernetesVersion() === DEFAULT_KUBERNETES_VERSION) return { embedded, found: differences(kubernetes, embedded) };
+  // The embedded server has the pinned version's wording, so another version can agree only on what it accepts.
+  return { embedded, found: differences(withoutMessages(kubernetes ?? null), withoutMessages(embedded ?? null)) };
 }
