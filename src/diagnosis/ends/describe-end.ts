@@ -54,8 +54,8 @@ export const describeStop = ({ stopResult, stopFailure }: MatchEnd): string | un
 
 function exitClause({ reason, exitCode, signal, stopExitCode }: Cause): string {
   const [code, name] = stopExitCode ? [stopExitCode, signalOf({ exitCode: stopExitCode })] : [exitCode, signal];
-  // A game that was stopped for its memory exits with 0 once it has saved.
-  if (reason === "OutOfMemory" && code === 0) return "";
+  // These only show that a game obeyed its stop for memory.
+  if (reason === "OutOfMemory" && !stopExitCode && (code === 0 || name === "SIGTERM")) return "";
   return code === undefined ? "" : ` (exit code ${code}${name ? `, ${name}` : ""})`;
 }
 
