@@ -121,6 +121,25 @@ test.each(["reset", "endMatch"] as const)(
   },
 );
 
+test.each<[string, Step[], number]>([
+  ["nothing has happened", [], 0],
+  ["a match was played", [{ play: "ready", saveSeconds: 0 }], 1],
+])("after a clean stop, if %s since, the next leader shows only a gap that is needed", async (_, between, count) => {
+  const run = await open(1);
+  const before: Step[] = [{ play: "shutdown", saveSeconds: 0 }, { wait: 120 }];
+  const { gaps } = await run([
+    ...before,
+    { stop: "terminate" },
+    ...between,
+    { start: true },
+    { wait: 10 },
+    { play: "shutdown", saveSeconds: 0 },
+    { wait: 20 },
+  ]);
+  // The history's beginning and the final kill are gaps too.
+  expect(gaps).toHaveLength(2 + count);
+});
+
 test("a gap begins at the oldest end that was still open", { tags: "main" }, async () => {
   const run = await open(1);
   const { missing, gaps } = await run([

@@ -20,7 +20,6 @@ export interface PageWrite {
   /** Every end before this time has been added to the stretch. */
   readonly reportedUntil: number;
   readonly nextName: () => string;
-  /** Of a new page. */
   readonly annotations?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -33,6 +32,8 @@ export class Stretch {
   readonly #namespace: string;
   readonly #since: number;
   #head: Head = { state: "Missing" };
+  /** False until this leader has written, which shows a gap or takes over the page of the last one. */
+  #hasWritten = false;
   #deletionsSinceWrite = 0;
 
   constructor(namespace: string, since: number, waiting: StoredEnd[] = []) {
@@ -42,11 +43,16 @@ export class Stretch {
   }
 
   get needsWrite(): boolean {
-    return this.waiting.length > 0 || this.#head.state === "Missing";
+    return this.waiting.length > 0 || !this.#hasWritten;
   }
 
   get deletionsSinceWrite(): number {
     return this.#deletionsSinceWrite;
+  }
+
+  /** Continues from a page after which no end was missed, which may be the last leader's. */
+  resume(page: MatchHistory): void {
+    this.#head = { state: page.spec.ends.length < FULL_PAGE ? "Open" : "Closed", page };
   }
 
   /** Call this before a page of the namespace is deleted. */
@@ -67,6 +73,7 @@ export class Stretch {
     const page = await (head.state === "Open"
       ? client.update(MATCHHISTORIES, {
           ...head.page,
+          metadata: { ...head.page.metadata, annotations },
           spec: { ...head.page.spec, ...times, ends: [...head.page.spec.ends, ...batch] },
         })
       : client.create(MATCHHISTORIES, {
@@ -81,7 +88,8 @@ export class Stretch {
           },
         }));
     this.waiting.splice(0, batch.length);
-    this.#head = { state: page.spec.ends.length < FULL_PAGE ? "Open" : "Closed", page };
+    this.#hasWritten = true;
+    this.resume(page);
     return page;
   }
 

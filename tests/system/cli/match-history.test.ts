@@ -43,7 +43,8 @@ test("ends outlive a restart, a rollback and a restore, until the history is tur
   if (UPGRADE_FROM) await restart(join(UPGRADE_FROM, "tools/stadion.mjs"));
   await restart();
   await expectThreeEnds(start, "arena");
-  await soon(async () => expect((await endedIn(start, "arena")).gaps).toHaveLength(2));
+  // A clean restart leaves no gap besides the history's beginning, unless the earlier release has run in between.
+  await soon(async () => expect((await endedIn(start, "arena")).gaps).toHaveLength(UPGRADE_FROM ? 2 : 1));
 
   const archive = join(cluster.home, "backup.tar.gz");
   await cluster.stadion(["backup", archive]);

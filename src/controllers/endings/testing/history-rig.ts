@@ -32,7 +32,10 @@ export class HistoryRig {
       delete: async (_: unknown, __: string, name: string) =>
         void (keeper === this.keeper && this.pages.delete(name) && this.sent.deletions++),
     };
-    const informer = { addHandler: (handler: InformerHandler<never>) => this.#handlers.push(handler) };
+    const informer = {
+      lister: { list: () => [] },
+      addHandler: (handler: InformerHandler<never>) => this.#handlers.push(handler),
+    };
     const options = {
       client,
       informers: { gameServers: informer, pods: informer },
