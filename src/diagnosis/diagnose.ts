@@ -11,8 +11,9 @@ import { withStoreFailure } from "./allocations/decide-store-failure.ts";
 import { type ListedObjects, snapshotOf } from "./allocations/snapshot.ts";
 import type { Checks } from "./checks.ts";
 import { FIXED_PORT } from "./host/fixed-port.ts";
-import { type Evidence, findProblems } from "./problems/find-problems.ts";
+import { type Evidence, findProblems, recentFailures } from "./problems/find-problems.ts";
 import { fleetKeyOf, type Problem, type Unchecked } from "./problems/problem.ts";
+import { retiredTest } from "./problems/retired-builds.ts";
 import type { Source } from "./source.ts";
 
 export interface Diagnosis {
@@ -21,7 +22,7 @@ export interface Diagnosis {
   readonly problems: readonly Problem[];
   /** While this has entries, the lack of a problem proves nothing. */
   readonly unchecked: readonly Unchecked[];
-  /** 3 for a fleet that has a cause, 2 for an error, 1 for a warning or a match that has just failed, and otherwise 0. */
+  /** 3 for a fleet that has a cause, 2 for an error, 1 for a warning or a match that has just failed, and otherwise 0. Retired builds do not count. */
   readonly urgencyOf: (fleetKey: string) => number;
 }
 
@@ -65,10 +66,14 @@ export function diagnose(objects: ListedObjects, checks: Checks, options: Diagno
 
   const urgency = new Map<string, number>();
   const raise = (key: string, level: number) => urgency.set(key, Math.max(level, urgency.get(key) ?? 0));
-  for (const { namespace, ending } of endings)
-    if (isFailedMatch(ending) && now - Date.parse(ending.endedAt) < RECENT_MS)
-      raise(fleetKeyOf({ namespace, fleet: ending.fleetName }), 1);
-  for (const problem of problems) raise(fleetKeyOf(problem), problem.severity === "error" ? 2 : 1);
+  const recent = endings.filter(({ ending }) => now - Date.parse(ending.endedAt) < RECENT_MS);
+  const retired = new Set(recent.filter(retiredTest(objects)).map(({ ending }) => ending.gameServerUID));
+  const counted = recent.filter(({ ending }) => !retired.has(ending.gameServerUID));
+  for (const { namespace, ending } of counted)
+    if (isFailedMatch(ending)) raise(fleetKeyOf({ namespace, fleet: ending.fleetName }), 1);
+  // A problem of a retired build may stand for similar ones of the current build.
+  for (const problem of [...problems, ...recentFailures({ endings: counted, now })])
+    if (!retired.has(problem.uid ?? "")) raise(fleetKeyOf(problem), problem.severity === "error" ? 2 : 1);
   for (const [key, cause] of causes) if (cause) raise(key, 3);
   const unchecked = [...objects.unchecked, ...checks.unchecked];
   return { snapshot, allocations, problems, unchecked, urgencyOf: (key) => urgency.get(key) ?? 0 };

@@ -213,7 +213,7 @@ export function serverProblems(
 }
 
 /** The servers that have just failed outside a match, or while stopping. */
-function recentFailures({ endings, now }: Evidence): Problem[] {
+export function recentFailures({ endings, now }: Pick<Evidence, "endings" | "now">): Problem[] {
   return endings.flatMap(({ namespace, ending }) => {
     const { gameServerName: name, gameServerUID: uid, fleetName: fleet, reason, inMatch, stopFailure } = ending;
     if (now - Date.parse(ending.endedAt) >= RECENT_MS) return [];
