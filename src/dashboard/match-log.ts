@@ -7,7 +7,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { isNotFound, statusError, unlessNotFound } from "#api/meta/status.ts";
 import { parseTime } from "#api/meta/time.ts";
 import { openLog } from "#operations/logs.ts";
-import { describeMatch } from "#rules/match/describe.ts";
+import { onlyMatchOfRun } from "#rules/match/describe.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { explain } from "./errors.ts";
 import type { MatchLog, MatchRow } from "./match-protocol.ts";
@@ -72,6 +72,13 @@ async function* linesOf(
     if (whole) yield whole.replace(/\n$/, "");
     return;
   }
+  if (!match.matchId && (await isKeptAlone(backend, match))) {
+    const kept = await text(
+      await openLog(transport, { namespace, name, tail: options.tail, includeEnded: true, signal }),
+    );
+    if (kept) yield kept.replace(/\n$/, "");
+    return;
+  }
   // The local node agent cuts out only the matches that have an ID.
   if (!matchLog || (isLocal && !match.matchId)) throw new Error(NO_ID);
   yield* matchLog(match, options, signal);
@@ -79,9 +86,16 @@ async function* linesOf(
 
 /** True if the server's log has no other match. A Pod's log has all runs, and a local one only the latest. */
 function isAlone(server: GameServer, { uid }: MatchRow, isLocal: boolean): boolean {
-  const { isOfThisRun, isFirstOfRun, followsAnother, sharesOutput } = readMatch(server);
-  const isFirst = isLocal ? isFirstOfRun : !followsAnother;
-  return describeMatch(server).matchUid === uid && isOfThisRun && isFirst && !sharesOutput;
+  return onlyMatchOfRun(server) === uid && (isLocal || !readMatch(server).followsAnother);
+}
+
+/** True if the log that a local cluster has kept under the server's name has no other match. */
+async function isKeptAlone(
+  { agent, caches }: Backend,
+  { uid, server: { namespace, name } }: MatchRow,
+): Promise<boolean> {
+  const newest = (await agent?.endedPods())?.find((each) => each.namespace === namespace && each.name === name);
+  return newest?.onlyMatchUid === uid && !caches.for(namespace).servers.lister.get(`${namespace}/${name}`);
 }
 
 /** Empty unless its server has ended in it, and those lines are of this match alone. */

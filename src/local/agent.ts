@@ -60,6 +60,8 @@ export interface AgentEndedPod {
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
   readonly wrapperVerdict?: WrapperVerdict;
+  /** Set if the log has the output of this match alone. */
+  readonly onlyMatchUid?: string;
   /** What the game wrote in its copied build. Without `folder`, none of it is kept. */
   readonly files?: { readonly folder?: string | undefined; readonly omitted: number };
 }

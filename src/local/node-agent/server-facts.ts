@@ -8,6 +8,7 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import type { DescribeServer } from "#local-kube/node/state/pod-store.ts";
 import type { ServerFacts } from "#local-kube/node/state/state-folder.ts";
 import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
+import { onlyMatchOfRun } from "#rules/match/describe.ts";
 import { verdictIn } from "#rules/match/wrapper-verdict.ts";
 
 /** Of all keys and values together. The agent saves them with each change of a Pod. */
@@ -29,7 +30,9 @@ export function serverFacts(gameServers: Pick<Informer<GameServer>, "addHandler"
     const { labels = {}, reason, ...outcome } = outcomeOf(server);
     const wrapperVerdict = verdictIn(server.metadata.annotations);
     const names = { ...(fleet && { fleet }), ...(reason && { reason }), ...(wrapperVerdict && { wrapperVerdict }) };
-    return { uid, container: server.spec.container ?? "", ...names, labels: limited(labels), ...outcome };
+    const onlyMatchUid = onlyMatchOfRun(server);
+    const game = { container: server.spec.container ?? "", ...(onlyMatchUid && { onlyMatchUid }) };
+    return { uid, ...game, ...names, labels: limited(labels), ...outcome };
   };
 }
 

@@ -15,6 +15,12 @@ export function describeMatch(server: GameServer): LoggedMatch {
   return { namespace, gameServerName, fleet, matchUid, matchId, matchLabels, run, sharesOutput, startedAt };
 }
 
+/** The UID of the server's latest match, if the current run of its game has printed for no other. */
+export function onlyMatchOfRun(server: GameServer): string | undefined {
+  const { isOfThisRun, isFirstOfRun, sharesOutput } = readMatch(server);
+  return isOfThisRun && isFirstOfRun && !sharesOutput ? namesOf(server).matchUids[0] : undefined;
+}
+
 /** When and why the match of `server` ended. Undefined if it goes on in the `later` version. */
 export function matchEnd(server: GameServer, later: GameServer | undefined, time: number): MatchEnd | undefined {
   const match = { names: namesOf(server), server };

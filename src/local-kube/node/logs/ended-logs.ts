@@ -35,6 +35,7 @@ export interface EndedPod {
   readonly labels?: Readonly<Record<string, string>>;
   readonly reason?: string;
   readonly wrapperVerdict?: WrapperVerdict;
+  readonly onlyMatchUid?: string;
   /** The container to read when a request names none. */
   readonly container?: string;
   /** Set if only this match's part of the log is kept, which ends at `logEnd`. `uid` then names the copy. */
@@ -242,8 +243,8 @@ export class EndedLogs implements Runnable {
       for (const { container, run } of sources) await rm(this.fileOf(uid, container, run), { force: true });
       throw error;
     }
-    const { uid: serverUid, fleet, container, labels, reason, wrapperVerdict } = server ?? {};
-    const facts = Object.entries({ serverUid, fleet, container, labels, reason, wrapperVerdict }).filter(
+    const { uid: serverUid, fleet, container, labels, reason, wrapperVerdict, onlyMatchUid } = server ?? {};
+    const facts = Object.entries({ serverUid, fleet, container, labels, reason, wrapperVerdict, onlyMatchUid }).filter(
       ([, value]) => value,
     );
     const names: Partial<EndedPod> = Object.fromEntries(facts);

@@ -65,6 +65,8 @@ export interface ServerFacts {
   /** Why it ended, if the server itself shows that. */
   readonly reason?: string;
   readonly wrapperVerdict?: WrapperVerdict;
+  /** Set if the game's latest run has printed for this match alone. */
+  readonly onlyMatchUid?: string;
   /** The game's container. */
   readonly container: string;
   /** It is Allocated, or was when it ended. */
