@@ -10,7 +10,7 @@ import { shorten } from "./summaries.ts";
 const MAX_OUTPUT_LENGTH = 16 * 1024;
 const FAILED_MATCH_MS = 24 * 3_600_000;
 
-export interface EndedServer extends Ref, Pick<ServerEnd, "observed" | "record"> {
+export interface EndedServer extends Ref, Pick<ServerEnd, "observed" | "record" | "matchId"> {
   readonly fleet: string | undefined;
   readonly node: string | undefined;
   readonly labels: Readonly<Record<string, string>>;
@@ -22,7 +22,7 @@ export interface EndedServer extends Ref, Pick<ServerEnd, "observed" | "record">
 }
 
 export function endedServer(end: ServerEnd): EndedServer {
-  const { namespace, ending, summary, match, isFailedMatch, observed, record } = end;
+  const { namespace, ending, summary, match, matchId, isFailedMatch, observed, record } = end;
   const { fleetName, message } = ending;
   const output = ending.output?.slice(-MAX_OUTPUT_LENGTH);
   const failed = hasServerFailed(ending);
@@ -50,6 +50,7 @@ export function endedServer(end: ServerEnd): EndedServer {
     },
     hasFailedReason: hasServerFailed({ ...ending, stopFailure: undefined }),
     output,
+    matchId,
     observed,
     record,
   };

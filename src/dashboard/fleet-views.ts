@@ -29,6 +29,7 @@ import { type EndedServer, failedMatches, groupEndings } from "./endings.ts";
 import { explain } from "./errors.ts";
 import {
   type AutoscalerSummary,
+  AWAITING_PROMOTION,
   type Counts,
   type EventRow,
   type FleetRow,
@@ -208,7 +209,7 @@ function fleetStatus(cache: ClusterCache, fleet: Fleet, counts: Counts, health: 
   const { phase, reason } = fleet.status?.rollout ?? {};
   if (phase === "Aborted" || phase === "Blocked") return phase;
   if (health.urgencyOf(objectKey(fleet)) > 0) return "Warning";
-  if (phase === "Paused") return phase;
+  if (phase === "Paused") return fleet.spec.paused ? phase : AWAITING_PROMOTION;
   if (reason === SERVER_IN_USE) return "Waiting";
   // Agones reports no phase.
   const isRolling = phase !== "Complete" && versionsOf(cache, fleet).some(({ current }) => !current);

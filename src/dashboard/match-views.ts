@@ -52,13 +52,14 @@ export function matchesView(context: ViewContext): MatchesView {
 
 /** Those that the search names exactly come first, and then running ones. Each part starts with the newest. */
 export function findMatches({ cache, query, now }: ViewContext, ended: readonly MatchEntry[]): MatchRow[] {
-  const { namespace, fleet, phase, outcome, hour, search } = query;
+  const { namespace, fleet, phase, outcome, stop, hour, search } = query;
   const { from = 0, to } = periodOf(query, now);
-  const listsRunning = (!phase || phase === "Running") && !outcome && hour === undefined;
+  const listsRunning = (!phase || phase === "Running") && !outcome && !stop && hour === undefined;
   const isWanted = ({ row }: MatchEntry): boolean =>
     (row.endedAt ?? 0) >= from &&
     (row.endedAt ?? 0) < to &&
     (!outcome || (row.outcome ?? "Unknown") === outcome) &&
+    (!stop || row.stopResult === stop) &&
     (phase !== "Failed" || row.phase === "Failed");
   const entries = (listsRunning ? runningEntries(cache, namespace) : [])
     .concat(phase === "Running" ? [] : ended.filter(isWanted))

@@ -14,6 +14,9 @@ export const DRAINING_FILTER = "Draining";
 export const AVOIDED_FILTER = "Avoided";
 export const FAILED_MATCH_FILTER = "FailedMatch";
 
+/** Takes the place of the phase Paused for a canary at a manual step, which nobody has paused. */
+export const AWAITING_PROMOTION = "Awaiting promotion";
+
 /** The message with which the support dashboard asks for its form. */
 export const SIGN_IN_NEEDED = "Sign in with the dashboard's token.";
 
@@ -46,6 +49,7 @@ export interface FleetRow extends Ref {
   readonly status:
     | Exclude<RolloutSummary["phase"], "Complete">
     | "Waiting"
+    | typeof AWAITING_PROMOTION
     | "Healthy"
     | "Partly checked"
     | "Warning"

@@ -18,6 +18,13 @@ test("key=value needs a whole label, whatever else contains it", () => {
   expect(find("a=b", SERVERS)).toEqual([]);
 });
 
+test("key=value also finds a whole field, whose key is no word", () => {
+  const items = ["Allocated", "Ready", "RequestReady"].map((state) => ({ name: state, fields: { state } }));
+  expect(find("state=Allocated", items)).toEqual(["Allocated"]);
+  expect(find("STATE=ready", items)).toEqual(["Ready"]);
+  expect(find("state", items)).toEqual([]);
+});
+
 test.each(["match-1", "MATCH-1", " match-1 ", "allocated match-1", "s1"])("%j finds the exact one first", (text) => {
   expect(find(text, SERVERS)).toEqual(["s1", ...Array.from({ length: 10 }, (_, index) => `s${19 - index}`)]);
 });

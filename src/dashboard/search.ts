@@ -11,6 +11,8 @@ export interface Searchable {
   readonly matchIds?: Texts;
   readonly world?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Found by a word, and by `key=value` as a label is. */
+  readonly fields?: Readonly<Partial<Record<"state" | "outcome" | "node" | "image", string>>> | undefined;
   /** Anything else that a word may occur in. */
   readonly texts?: Texts;
 }
@@ -19,12 +21,13 @@ export interface Searchable {
 export interface SearchIndex {
   readonly names: string;
   readonly labels: string;
+  readonly fields: string;
   readonly text: string;
 }
 
 const lines = (items: Texts): string => `\n${items.filter(Boolean).join("\n").toLowerCase()}\n`;
 
-export function indexOf({ name, matchIds = [], world, labels = {}, texts = [] }: Searchable): SearchIndex {
+export function indexOf({ name, matchIds = [], world, labels = {}, fields = {}, texts = [] }: Searchable): SearchIndex {
   const pairs = [
     ...Object.entries(labels),
     ...matchIds.flatMap((id) => (id ? [[MATCH_LABEL, id] as const] : [])),
@@ -37,11 +40,12 @@ export function indexOf({ name, matchIds = [], world, labels = {}, texts = [] }:
     labels: lines(
       pairs.flatMap(([key, value]) => [...new Set([key, key.split("/").at(-1)])].map((each) => `${each}=${value}`)),
     ),
-    text: lines([...names, ...texts]),
+    fields: lines(Object.entries(fields).map(([key, value]) => value && `${key}=${value}`)),
+    text: lines([...names, ...Object.values(fields), ...texts]),
   };
 }
 
-/** Every word must occur. A word of the form `key=value` needs a label with that whole value. Case is ignored. */
+/** Every word must occur. A word of the form `key=value` needs a label or a field with that whole value. Case is ignored. */
 export class Search {
   readonly isEmpty: boolean;
   readonly #words: readonly ((index: SearchIndex) => boolean)[];
@@ -78,5 +82,6 @@ function testOf(word: string): (index: SearchIndex) => boolean {
   if (!key) return ({ text, labels }) => text.includes(part) || labels.includes(part);
   const whole = lines([word]);
   const digest = key === MATCH_LABEL ? lines([`${key}=${matchLabelOf(value)}`]) : whole;
-  return ({ labels, names }) => labels.includes(whole) || labels.includes(digest) || names.includes(whole);
+  return ({ labels, fields, names }) =>
+    labels.includes(whole) || fields.includes(whole) || labels.includes(digest) || names.includes(whole);
 }

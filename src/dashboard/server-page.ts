@@ -42,7 +42,9 @@ export function serverView(context: ViewContext): View {
   const ended = end && endedServer(end);
   const live = observed?.goneAt === undefined ? observed?.server : undefined;
   const row = live ? runningRow(context, live) : ended && endedRow(ended);
-  if (!row) return removedServerView(context);
+  // Logs are found by name, so an earlier server must not get a later one's.
+  const mayHaveKeptLog = isLocal && !live && uid === newest;
+  if (!row) return removedServerView(context, mayHaveKeptLog);
   const match = live && runningMatchRow(live);
   const lastMatch = end && lastMatchOf(cache, end, events);
   const isRevealed = query.reveal === (match?.uid ?? uid);
@@ -59,8 +61,7 @@ export function serverView(context: ViewContext): View {
     parameters: Object.entries(parameters).map(([name, value]) => (isRevealed ? { name, value } : { name })),
     problems: problemPage(live ? serverProblems(live, end?.ending, { podOf: () => pod, now }) : []),
     containers: observed ? containersOf(observed) : [],
-    // Logs are found by name, so an earlier server must not get a later one's.
-    mayHaveKeptLog: isLocal && !live && uid === newest,
+    mayHaveKeptLog,
     lastOutput: ended?.output,
     labels: server?.metadata.labels ?? ended?.labels ?? {},
     annotations: server?.metadata.annotations ?? {},
@@ -97,11 +98,19 @@ function runningRow(context: ViewContext, server: GameServer): ServerRow {
 }
 
 /** A server that ends normally leaves no record, but its matches are in the history. */
-function removedServerView({ cache, query: { namespace, name, uid, page } }: ViewContext): View {
+function removedServerView(
+  { cache, query: { namespace, name, uid, page } }: ViewContext,
+  mayHaveKeptLog: boolean,
+): View {
   const all = uid ? cache.ends.matchesOf(uid).map(endedMatchRow) : endedEntries(cache, namespace).map(({ row }) => row);
   const matches = all.filter(({ server }) => server.namespace === namespace && server.name === name);
   if (matches.length > 0)
-    return { type: "removed-server", server: { namespace, name, uid }, matches: paginate(matches, page) };
+    return {
+      type: "removed-server",
+      server: { namespace, name, uid },
+      matches: paginate(matches, page),
+      mayHaveKeptLog,
+    };
   if (isHistoryLoading(cache)) return { type: "loading", message: "" };
   return {
     type: "missing",
@@ -126,8 +135,11 @@ export function newestNamed(cache: ClusterCache, namespace: string, name: string
   const named = cache.ends
     .serverEnds(namespace)
     .map(endedServer)
-    .filter((each) => each.name === name);
-  return named.sort((a, b) => b.ending.time - a.ending.time)[0]?.uid;
+    .flatMap((each) => (each.name === name ? { uid: each.uid, time: each.ending.time } : []));
+  // A server that ends normally leaves only its matches.
+  const last = endedEntries(cache, namespace).find(({ row }) => row.server.name === name)?.row;
+  if (last) named.push({ uid: last.server.uid, time: last.endedAt ?? 0 });
+  return named.sort((a, b) => b.time - a.time)[0]?.uid;
 }
 
 /** A record has the times of only some steps. */

@@ -65,11 +65,16 @@ function roleOf(set: GameServerSet, fleet: Fleet): ServerRow["role"] {
 export const groupRow = (group: EndingGroup): ServerRow => ({ ...endedRow(group[0]), similar: group.length - 1 });
 
 export function endedRow(ended: EndedServer): ServerRow {
-  const { namespace, name, uid, fleet, node, labels, ending, observed, record } = ended;
+  const { namespace, name, uid, fleet, node, labels, matchId, ending, observed, record } = ended;
+  const names = namesInLabels(labels);
   return {
     ...(observed
       ? basicRow(observed.server)
-      : { addresses: [], created: parseTime(record?.spec.createdAt), ...shortNames(namesInLabels(labels)) }),
+      : {
+          addresses: [],
+          created: parseTime(record?.spec.createdAt),
+          ...shortNames({ ...names, matchId: matchId || names.matchId }),
+        }),
     namespace,
     name,
     uid,

@@ -14,7 +14,8 @@ export function searchableServer(server: GameServer): Searchable {
     matchIds: [matchId, ...(isBetweenMatches(server) ? [] : readMatch(server).idLabels)],
     world,
     labels: metadata.labels,
-    texts: [status?.nodeName, stateOf(server), imageOf(spec), ...addressesOf(status).map(({ address }) => address)],
+    fields: { node: status?.nodeName, state: stateOf(server), image: imageOf(spec) },
+    texts: addressesOf(status).map(({ address }) => address),
   };
 }
 

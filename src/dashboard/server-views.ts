@@ -12,6 +12,7 @@ import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
 import { type EndedServer, endedServer, endingKey, groupEndings } from "./endings.ts";
 import { namesInLabels } from "./match-names.ts";
+import { STOP_FAILED } from "./match-protocol.ts";
 import { endedEntries } from "./match-rows.ts";
 import { findMatches } from "./match-views.ts";
 import {
@@ -64,14 +65,22 @@ export function serversView(context: ViewContext): View {
   };
 }
 
-function endedIndex({ name, labels, node, ending, observed }: EndedServer): SearchIndex {
-  const { matchIds = [], world, texts = [] } = observed ? searchableServer(observed.server) : {};
+function endedIndex({ name, labels, matchId, node, ending, observed }: EndedServer): SearchIndex {
+  const { matchIds = [], world, fields, texts = [] } = observed ? searchableServer(observed.server) : {};
   return indexOf({
     name,
-    matchIds: [...matchIds, namesInLabels(labels).matchId],
+    matchIds: [...matchIds, matchId, namesInLabels(labels).matchId],
     world,
     labels,
-    texts: [...texts, node, ending.reason, ending.summary, ending.signal, ending.lastLine],
+    fields: { ...fields, node, state: ending.reason },
+    texts: [
+      ...texts,
+      fields?.state,
+      ending.summary,
+      ending.signal,
+      ending.lastLine,
+      ending.hasFailedStop ? STOP_FAILED : undefined,
+    ],
   });
 }
 

@@ -39,6 +39,8 @@ export interface ViewQuery {
   readonly phase: string;
   readonly search: Search;
   readonly outcome: string;
+  /** `Failed` selects the matches whose stop failed. */
+  readonly stop: string;
   /** Selects the matches that ended in this many milliseconds before now. */
   readonly sinceMs: number | undefined;
   /** Selects those that ended in the hour that starts at this time. */
@@ -110,6 +112,7 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     phase: text("state"),
     search: new Search(text("q")),
     outcome: choice("outcome", OUTCOMES),
+    stop: choice("stop", ["Failed"]),
     sinceMs: number("hours", HOUR_MS),
     hour: number("hour", 1),
     sort: choice("sort", ["memory", "cpu", "wait", "load"]),

@@ -41,7 +41,7 @@ export function allowedPart(view: View): View {
         containers: view.containers.slice(0, 1),
       };
     case "removed-server":
-      return pick(view, "server", "matches");
+      return pick(view, "server", "matches", "mayHaveKeptLog");
     case "loading":
     case "forbidden":
     case "missing":

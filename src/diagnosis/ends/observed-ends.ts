@@ -22,6 +22,8 @@ export interface ServerEnd {
   readonly summary: string;
   /** The end of the match in which it ended. */
   readonly match: MatchEnd | undefined;
+  /** Of that match. A record has only a label, which may be a digest of it. */
+  readonly matchId: string | undefined;
   readonly isFailedMatch: boolean;
   readonly observed: ObservedServer | undefined;
   readonly record: GameServerRecord | undefined;
@@ -90,7 +92,10 @@ export class ObservedEnds {
     const summary = hidden?.summary ?? describeCause(cause);
     const namespace = record?.metadata.namespace ?? seen?.namespace ?? "";
     const isFailedMatch = !!match && hasMatchFailed(match, ending);
-    return { namespace, ending, summary, match, isFailedMatch, observed, record };
+    const matchId = known.inMatch
+      ? own?.match.matchId || this.#storedId({ matchUid, startedAt: startOf(known) })
+      : undefined;
+    return { namespace, ending, summary, match, matchId, isFailedMatch, observed, record };
   }
 
   /** Of a namespace, or of all: failures during a match, then other failures, then the rest, each newest first. */
@@ -126,10 +131,18 @@ export class ObservedEnds {
   #traces(records: readonly GameServerRecord[]): Trace[] {
     const recorded = records.filter(({ spec }) => spec.inMatch);
     const distinct = new Map<string, Trace>([
-      ...recorded.map((record) => [keyOf(record.spec), { match: recordedMatch(record) }] as const),
+      ...recorded.map((record) => [keyOf(record.spec), { match: this.#withStoredId(recordedMatch(record)) }] as const),
       ...this.matches.all,
     ]);
     return [...distinct.values()];
+  }
+
+  #storedId(match: MatchName): string | undefined {
+    return this.history.ofServer(serverUidOf(match.matchUid)).find((entry) => isEntryOf(match, entry))?.matchId;
+  }
+
+  #withStoredId(match: KnownMatch): KnownMatch {
+    return { ...match, matchId: this.#storedId(match) || match.matchId };
   }
 
   /** The history stands in for the match service, as it does for `why`. */

@@ -128,7 +128,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await eventually(async () => expect(await page.evaluate("scrollY")).toBe(300));
     await page.setViewportSize({ width: 1280, height: 720 });
     await go("matches?state=Failed");
-    await sees(/^Matches(At least )?0 failed/);
+    await sees(/^Matches(None known to have|0) failed/);
     await go("overview");
   });
 

@@ -116,6 +116,43 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await expectVoid("Delete fleet", "deleted and created again");
   });
 
+  test("Scale judges a jump by the fleet's present size, and keeps the focus after a refusal", async () => {
+    const unplaced = {
+      template: { spec: { nodeSelector: { pool: "none" }, containers: [{ name: "game", image: IMAGE }] } },
+    };
+    await release("grown", "1", { spec: { replicas: 2 }, game: unplaced });
+    await goToFleet("grown");
+    await button(page, "Scale").click();
+    await cluster.stadion("scale fleet grown --replicas 12");
+    await shows(dialog(), "from 2 to 12");
+    await page.getByLabel("Replicas").fill("1");
+    await button(page, "Scale fleet").click();
+    await page.getByLabel("Scale from 12 to 1 server").check();
+
+    await page.route("**/api/scale", async (route) => {
+      // A browser takes the focus from a disabled button only at its next frame.
+      await page.evaluate("new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))");
+      await route.fulfill({ status: 409, json: { message: "It was refused" } });
+    });
+    await button(page, "Scale fleet").click();
+    await shows(dialog(), "It was refused");
+    expect(await focused()).toBe("Scale fleet");
+    await cluster.stadion("delete fleet grown");
+  });
+
+  test("a server's log claims no lack of output while it connects", async () => {
+    await rollOut("quiet", "1");
+    const [server] = await cluster.servers("quiet", 1);
+    const connected = Promise.withResolvers<void>();
+    await page.route("**/api/logs?*", (route) => connected.promise.then(() => route.continue()));
+    await go(`server?namespace=default&name=${server?.metadata.name}`);
+    await shows(page.getByRole("main"), "Connecting…");
+    expect(await region(page, "Log").textContent()).toBe("");
+    connected.resolve();
+    await shows(region(page, "Log"), "Listening on UDP");
+    await cluster.stadion("delete fleet quiet");
+  });
+
   test("Delete and End match stay open, and never reach a match that began later", async () => {
     await rollOut("reused", "1", { game: { reuse: { maxMatches: 10 } } });
     const [idle] = await cluster.servers("reused", 1);
@@ -215,6 +252,8 @@ describe.skipIf(!hasChromium)("the dashboard under live updates", { timeout: 120
     await release("tried", "2", { spec: CANARY });
     await goToFleet("tried");
     await shows(region(page, "Canary"), /10% of matchesCurrentUntil promoted · started/);
+    await shows(region(page, "Rollout"), /Awaiting promotion.*waiting to be promoted/);
+    expect(await page.getByRole("main").textContent()).not.toContain("Paused");
     await button(page, "Promote").click();
     await cluster.stadion("rollout promote tried");
     await shows(dialog(), "gets 30% of new matches");

@@ -26,11 +26,12 @@ export function ScaleFleet({ view }: { view: FleetView }): VNode {
       label="Scale"
       title={`Scale ${name}`}
       confirm="Scale fleet"
-      doubt={(form) =>
-        isLargeJump(desired, replicasIn(form))
-          ? `This is a large change. Scale from ${formatNumber(desired)} to ${plural(replicasIn(form), "server")}`
-          : undefined
-      }
+      doubt={(form, [size]) => {
+        const [from, to] = [Number(size?.value), replicasIn(form)];
+        return isLargeJump(from, to)
+          ? `This is a large change. Scale from ${formatNumber(from)} to ${plural(to, "server")}`
+          : undefined;
+      }}
       run={(form) => post("scale", { namespace, name, uid, replicas: replicasIn(form) })}
     >
       <label class="field">

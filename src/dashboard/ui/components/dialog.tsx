@@ -34,8 +34,8 @@ type Question = Parent<{
   title: string;
   confirm: string;
   danger?: boolean;
-  /** For values that may be a slip: a statement that the user must tick first. */
-  doubt?: (form: FormData) => string | undefined;
+  /** For values that may be a slip: a statement that the user must tick first. It is given the subject's facts as they are now. */
+  doubt?: (form: FormData, facts: readonly Fact[]) => string | undefined;
   run: (form: FormData) => Promise<unknown>;
 }>;
 
@@ -74,7 +74,8 @@ function Dialog({ question, page, onClose }: { question: Question; page: string;
   const [openedOn] = useState(page);
   const [write, send] = useWrite();
   const [statement, setStatement] = useState<string>();
-  const { notes, isVoid } = useChanges(subject);
+  const { notes, isVoid, facts = subject.facts } = useChanges(subject);
+  const isBlocked = !!write.phase || isVoid;
   // Closing would look like cancelling, and would hide the answer.
   const mustStay = useRef(false);
   mustStay.current = write.phase === "Waiting";
@@ -85,15 +86,16 @@ function Dialog({ question, page, onClose }: { question: Question; page: string;
   }, [page]);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
+    if (isBlocked) return;
     const form = new FormData(event.target as HTMLFormElement);
-    const needed = doubt?.(form);
+    const needed = doubt?.(form, facts);
     if (needed && needed !== statement) return setStatement(needed);
     if (!(await send(() => run(form)))) return;
     mustStay.current = false;
     close();
   };
   const edit = ({ currentTarget }: { currentTarget: HTMLFormElement }): void => {
-    if (doubt?.(new FormData(currentTarget)) !== statement) setStatement(undefined);
+    if (doubt?.(new FormData(currentTarget), facts) !== statement) setStatement(undefined);
   };
   return (
     <dialog
@@ -106,14 +108,15 @@ function Dialog({ question, page, onClose }: { question: Question; page: string;
         {children}
         {statement && (
           <Notice tone="warning">
-            <Confirmation name="doubt" label={statement} />
+            <Confirmation key={statement} name="doubt" label={statement} />
           </Notice>
         )}
         <div class="row end">
           <button type="button" disabled={write.phase === "Waiting"} onClick={close}>
             {write.isUnknown ? "Close" : "Cancel"}
           </button>
-          <button type="submit" class={danger ? "primary danger" : "primary"} disabled={!!write.phase || isVoid}>
+          {/* With `disabled`, the focus would leave the dialog. */}
+          <button type="submit" class={danger ? "primary danger" : "primary"} aria-disabled={isBlocked}>
             {confirm}
           </button>
         </div>
@@ -131,8 +134,15 @@ function Dialog({ question, page, onClose }: { question: Question; page: string;
   );
 }
 
+interface Changes {
+  readonly notes: readonly string[];
+  readonly isVoid: boolean;
+  /** As they are now. Absent if that is not known. */
+  readonly facts?: readonly Fact[];
+}
+
 /** What has happened to the subject since the dialog opened. */
-function useChanges({ route, facts, read }: Subject): { notes: readonly string[]; isVoid: boolean } {
+function useChanges({ route, facts, read }: Subject): Changes {
   const live = useLive(route);
   const isStale = useContext(Stale);
   if (isStale || live.error || outageOf(live))
@@ -146,7 +156,7 @@ function useChanges({ route, facts, read }: Subject): { notes: readonly string[]
     ({ name, value, to, isOpaque }) =>
       `${name} has changed${isOpaque ? "" : ` from ${value ?? "none"} to ${to?.value ?? "none"}`} since you opened this dialog.`,
   );
-  return { notes: isVoid ? [...notes, "Close it, and review the new state."] : notes, isVoid };
+  return { notes: isVoid ? [...notes, "Close it, and review the new state."] : notes, isVoid, facts: now };
 }
 
 export function WriteNotice({ write: { phase, error } }: { write: WriteState<unknown> }): VNode | null {

@@ -1,5 +1,7 @@
 /** How servers ended. */
+
 import type { VNode } from "preact";
+import { STOP_FAILED } from "../../match-protocol.ts";
 import { type Ending, FAILED_MATCH_FILTER, type Page, type ServerRow } from "../../protocol.ts";
 import { formatDuration, formatNumber } from "../format.ts";
 import { href, serverHref } from "../route.ts";
@@ -25,7 +27,7 @@ export const EndTime = ({ time, isExact }: { time: number; isExact: boolean | un
   </>
 );
 
-export const FailedStop = (): VNode => <Badge tone="warning">Stop failed</Badge>;
+export const FailedStop = (): VNode => <Badge tone="warning">{STOP_FAILED}</Badge>;
 
 export const ServerBadges = ({ server }: { server: ServerRow }): VNode => (
   <>

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { printable } from "#api/meta/printable.ts";
 import { namespaceFlag } from "#api/meta/wording.ts";
-import { MAX_LOG_LINES, type ServerView } from "../../protocol.ts";
+import { MAX_LOG_LINES, type Ref, type ServerView } from "../../protocol.ts";
 import { type ApiError, follow } from "../api.ts";
 import { plural } from "../format.ts";
 import { queryString } from "../route.ts";
@@ -10,25 +10,40 @@ import { CopyButton, Scroller } from "./basics.tsx";
 
 const MAX_LOG_LENGTH = 256 * 1024;
 const REPAINT_MS = 200;
+/** How long the first lines may take after the response has begun. */
+const FIRST_LINES_MS = 1000;
 const REMOVED = "The server has ended, and the cluster no longer has its log.";
 
+interface LogsProps {
+  readonly server: Ref;
+  readonly ended: boolean;
+  readonly source: Pick<ServerView, "mayHaveKeptLog"> & Partial<Pick<ServerView, "containers" | "lastOutput">>;
+  readonly commandPrefix: string;
+}
+
 /** Follows a container's log. What was received stays on the page after the server has ended. */
-export function Logs({ view, commandPrefix }: { view: ServerView; commandPrefix: string }): VNode {
-  const { server, containers, mayHaveKeptLog, lastOutput } = view;
+export function Logs({ server, ended, source, commandPrefix }: LogsProps): VNode {
+  const { containers = [], mayHaveKeptLog, lastOutput } = source;
   const [container, setContainer] = useState(containers[0]);
   const [text, setText] = useState("");
   const [paused, setPaused] = useState<string>();
   const [filter, setFilter] = useState("");
   const [status, setStatus] = useState("Connecting…");
-  const ended = server.ending !== undefined;
+  // Until then, an empty text does not show that the game has printed nothing.
+  const [hasRead, setRead] = useState(false);
   const path = `logs?${queryString({ namespace: server.namespace, name: server.name, container })}`;
   useEffect(() => {
     if (ended && !mayHaveKeptLog) return setStatus(REMOVED);
     let latest = ended ? text : "";
-    const timer = setInterval(() => setText(latest), REPAINT_MS);
+    let openedAt = Infinity;
+    const timer = setInterval(() => {
+      setText(latest);
+      if (performance.now() - openedAt >= FIRST_LINES_MS) setRead(true);
+    }, REPAINT_MS);
     const open = (): ((chunk: string) => void) => {
       // Every connection starts with the tail of the log, which replaces the text so far.
       let received = "";
+      openedAt = performance.now();
       setStatus(ended ? "Loading…" : "Following");
       return (chunk) => {
         received = (received + chunk).slice(-MAX_LOG_LENGTH);
@@ -36,6 +51,9 @@ export function Logs({ view, commandPrefix }: { view: ServerView; commandPrefix:
       };
     };
     const close = (error?: ApiError): void => {
+      openedAt = Infinity;
+      setText(latest);
+      setRead(!error);
       if (ended && (!error || error.status === 404)) {
         stop();
         setStatus(error ? REMOVED : "The server has ended. This is its kept log.");
@@ -67,6 +85,7 @@ export function Logs({ view, commandPrefix }: { view: ServerView; commandPrefix:
               value={container}
               onChange={(event) => {
                 setText("");
+                setRead(false);
                 setContainer(event.currentTarget.value);
               }}
             >
@@ -110,7 +129,7 @@ export function Logs({ view, commandPrefix }: { view: ServerView; commandPrefix:
         </p>
       )}
       <Scroller label="Log" kind="code log">
-        <pre>{shown || (filter ? "No lines match the filter." : "No output.")}</pre>
+        <pre>{shown || (received && filter ? "No lines match the filter." : hasRead && "No output.")}</pre>
       </Scroller>
     </>
   );

@@ -17,6 +17,9 @@ import { Mark } from "./status.tsx";
 export const OUTCOMES = Object.keys(OUTCOME_PHASES) as Outcome[];
 const HOURS_PER_LABEL = 4;
 
+/** The chart ignores these, so a bar's link clears them. */
+const UNCOUNTED_FILTERS = { hours: undefined, state: undefined, outcome: undefined, stop: undefined, q: undefined };
+
 const sumOf = ({ outcomes }: Hour): number => OUTCOMES.reduce((sum, outcome) => sum + outcomes[outcome], 0);
 const presentIn = (counts: OutcomeCounts): Outcome[] => OUTCOMES.filter((outcome) => counts[outcome] > 0);
 
@@ -25,9 +28,11 @@ export const describeHour = (start: number): string => `${formatMinute(start)} t
 export const OutcomeTotals = ({ counts }: { counts: OutcomeCounts }): VNode => (
   <>
     {presentIn(counts).map((outcome) => (
-      <Mark key={outcome} phase={OUTCOME_PHASES[outcome]}>
-        {formatNumber(counts[outcome])} {outcome}
-      </Mark>
+      <a key={outcome} href={hrefWith({ outcome })}>
+        <Mark phase={OUTCOME_PHASES[outcome]}>
+          {formatNumber(counts[outcome])} {outcome}
+        </Mark>
+      </a>
     ))}
   </>
 );
@@ -40,7 +45,7 @@ function Bar({ hour, max, isSelected }: { hour: Hour; max: number; isSelected: b
   return (
     <a
       class={hasGap ? "gap" : undefined}
-      href={hrefWith({ hour: isSelected ? undefined : String(start), hours: undefined, state: undefined })}
+      href={hrefWith({ hour: isSelected ? undefined : String(start), ...UNCOUNTED_FILTERS })}
       aria-label={label}
       aria-current={isSelected}
       tabIndex={counts.length > 0 ? undefined : -1}

@@ -1,6 +1,13 @@
 /** The cards that show a fleet's rollout and its canary, with the buttons that steer them. */
 import type { VNode } from "preact";
-import type { Canary, Fallback, FleetView, RolloutSummary, Version } from "../../protocol.ts";
+import {
+  AWAITING_PROMOTION,
+  type Canary,
+  type Fallback,
+  type FleetView,
+  type RolloutSummary,
+  type Version,
+} from "../../protocol.ts";
 import { post } from "../api.ts";
 import { formatDuration, formatNumber, plural } from "../format.ts";
 import { fleetHref, href } from "../route.ts";
@@ -68,7 +75,7 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
       <div class="body stack">
         {rollout?.phase === "Paused" && (
           <Notice tone="info">
-            <strong>Paused</strong>
+            <strong>{rollout.paused ? "Paused" : AWAITING_PROMOTION}</strong>
             <p class="sentence">{rollout.message}</p>
           </Notice>
         )}

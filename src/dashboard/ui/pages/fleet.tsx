@@ -50,11 +50,11 @@ export function FleetPage({ view, frame }: PageProps<FleetView>): VNode {
       </PageHeader>
       <FleetAnswer answer={view.answer} frame={frame} />
       {view.rollout && fleet.cause !== "BrokenBuild" && <RolloutNotice rollout={view.rollout} />}
-      <Tiles counts={fleet.counts} namespace={namespace} fleet={name} />
-      <Charts history={view.history} />
       <FailedMatches servers={view.failedMatches} namespace={namespace} fleet={name} />
       <Problems problems={view.problems} />
       <Unchecked text={view.unchecked} />
+      <Tiles counts={fleet.counts} namespace={namespace} fleet={name} />
+      <Charts history={view.history} />
       <div class="columns">
         {(view.rollout || !forbidden.includes("gameserversets")) && <Rollout view={view} readOnly={readOnly} />}
         {view.rollout?.canary && <CanaryCard rollout={view.rollout} canary={view.rollout.canary} />}

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { MATCH_FILTERS, type MatchesView } from "../../match-protocol.ts";
+import { MATCH_FILTERS, type MatchesView, STOP_FAILED } from "../../match-protocol.ts";
 import { Badge, Empty, PageHeader, type PageProps, Pager, showsNamespaces, When } from "../components/basics.tsx";
 import { Filter } from "../components/filter.tsx";
 import { MATCH_SORTS, MatchTable } from "../components/match-table.tsx";
@@ -44,6 +44,13 @@ function Filters({ fleets, route }: { fleets: readonly string[]; route: Route })
         changes={(outcome) => ({ outcome, state: undefined })}
       />
       <Filter
+        label="Stop"
+        all="Any stop"
+        value={route.stop}
+        choices={[["Failed", STOP_FAILED]]}
+        changes={(stop) => ({ stop, state: undefined })}
+      />
+      <Filter
         label="Order"
         all="Newest first"
         value={route.sort}
@@ -54,19 +61,34 @@ function Filters({ fleets, route }: { fleets: readonly string[]; route: Route })
   );
 }
 
+function describeTotal({ matches, atLeast }: MatchesView["totals"], state: string): string {
+  if (!atLeast) return `${formatNumber(matches)} ${state}`;
+  return matches > 0 ? `At least ${formatNumber(matches)} ${state}` : `None known to have ${state}`;
+}
+
 export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNode {
   const { matches, running, totals, history } = view;
   const listsEnded = route.state !== "Running";
   // The view counts only the matches that pass the filters.
-  const counts = [
-    (!route.state || !listsEnded) && !route.outcome && !route.hour && `${formatNumber(running)} running`,
-    listsEnded &&
-      `${totals.atLeast ? "At least " : ""}${formatNumber(totals.matches)} ${route.state === "Failed" ? "failed" : "ended"}`,
-  ];
-  const isFiltered = route.q || route.state || route.fleet || route.outcome || route.hours || route.hour;
+  const listsRunning = (!route.state || !listsEnded) && !route.outcome && !route.stop && !route.hour;
+  const subtitle = (
+    <>
+      {listsRunning && <a href={hrefWith({ state: "Running" })}>{formatNumber(running)} running</a>}
+      {listsRunning && listsEnded && " · "}
+      {listsEnded && (
+        <a href={hrefWith({ state: route.state ?? "Ended" })}>
+          {describeTotal(totals, route.state === "Failed" ? "failed" : "ended")}
+        </a>
+      )}
+    </>
+  );
+  const refusals = view.refused && <Refusals found={view.refused} frame={frame} />;
+  const hasOnlyRefusals = matches.total === 0 && !!view.refused?.refusals.total;
+  const isFiltered = route.q || route.state || route.fleet || route.outcome || route.stop || route.hours || route.hour;
   return (
     <>
-      <PageHeader title="Matches" subtitle={counts.filter(Boolean).join(" · ")} />
+      <PageHeader title="Matches" subtitle={subtitle} />
+      {hasOnlyRefusals && refusals}
       <OutcomeChart hours={view.hours} selected={route.hour} />
       {listsEnded && <HistoryNotice history={history} withNamespaces={showsNamespaces(frame)} />}
       <div class="card">
@@ -74,7 +96,12 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
           {[undefined, ...MATCH_FILTERS].map((state) => (
             <a
               key={state}
-              href={hrefWith({ state, outcome: undefined, ...(state === "Running" && { hour: undefined }) })}
+              href={hrefWith({
+                state,
+                outcome: undefined,
+                stop: undefined,
+                ...(state === "Running" && { hour: undefined }),
+              })}
               aria-current={route.state === state}
             >
               {state ?? "All"}
@@ -85,7 +112,11 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
           <Filters fleets={view.fleets} route={route} />
           <section class="row totals" aria-label="Totals">
             <OutcomeTotals counts={totals.outcomes} />
-            {totals.failedStops > 0 && <Badge tone="warning">{plural(totals.failedStops, "failed stop")}</Badge>}
+            {totals.failedStops > 0 && (
+              <a href={hrefWith({ stop: "Failed" })}>
+                <Badge tone="warning">{plural(totals.failedStops, "failed stop")}</Badge>
+              </a>
+            )}
           </section>
         </div>
         {matches.total > 0 ? (
@@ -102,7 +133,7 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
         )}
         <Pager page={matches} />
       </div>
-      {view.refused && <Refusals found={view.refused} frame={frame} />}
+      {!hasOnlyRefusals && refusals}
       <Unchecked text={view.unchecked} />
       <p class="muted">
         {history.until !== undefined && (
@@ -110,7 +141,11 @@ export function MatchesPage({ view, frame, route }: PageProps<MatchesView>): VNo
             The history was last written <When time={history.until} />.{" "}
           </>
         )}
-        For the output of one match, run <code>{frame.commandPrefix} logs --match-id ID</code>
+        {!frame.forSupport && (
+          <>
+            For the output of one match, run <code>{frame.commandPrefix} logs --match-id ID</code>
+          </>
+        )}
       </p>
     </>
   );

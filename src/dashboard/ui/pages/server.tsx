@@ -64,7 +64,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
           ))}
         </nav>
         <div hidden={tab !== "Logs"}>
-          <Logs view={view} commandPrefix={frame.commandPrefix} />
+          <Logs server={server} ended={ending !== undefined} source={view} commandPrefix={frame.commandPrefix} />
         </div>
         {tab === "Events" &&
           (frame.forbidden.includes("events") ? (
