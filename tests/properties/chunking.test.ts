@@ -313,8 +313,7 @@ describe("connections", () => {
     ],
   ])("a response to %s", async (_, get) => {
     let body: readonly Buffer[] = [];
-    // The chunked encoding keeps the writes apart.
-    const port = await listen((_request, response) => readableOf(body).pipe(response));
+    const port = await listen((_request, response) => writeApart(response, body).then(() => response.end()));
     await expectSameForAnyChunks({
       input: object.map((each) => ({ result: { ...each, wide: WIDE_TEXT } })),
       encode: (value) => jsonLines([value]),

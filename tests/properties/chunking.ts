@@ -1,6 +1,7 @@
 /** Chunking changes nothing: a reader gives the same result wherever its input is split. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import type { Writable } from "node:stream";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, onTestFinished } from "vitest";
@@ -48,9 +49,9 @@ export async function* streamOf(chunks: readonly Buffer[]): AsyncGenerator<Buffe
 }
 
 /** Writes each chunk only after a reader in this process has had its turn. */
-export async function writeApart(socket: Socket, chunks: readonly Buffer[]): Promise<void> {
+export async function writeApart(stream: Writable, chunks: readonly Buffer[]): Promise<void> {
   for (const chunk of chunks) {
-    await new Promise((resolve) => socket.write(chunk, resolve));
+    await new Promise((resolve) => stream.write(chunk, resolve));
     await nextTurn();
     await nextTurn();
   }
