@@ -50,7 +50,7 @@ export function matchesView(context: ViewContext): MatchesView {
   };
 }
 
-/** Those that the search names exactly come first, and then running ones. Each part starts with the newest. */
+/** The matches that the search names exactly come first, and then running ones. Each part starts with the newest. */
 export function findMatches({ cache, query, now }: ViewContext, ended: readonly MatchEntry[]): MatchRow[] {
   const { namespace, fleet, phase, outcome, stop, hour, search } = query;
   const { from = 0, to } = periodOf(query, now);

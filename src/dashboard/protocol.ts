@@ -35,14 +35,14 @@ export interface Sample {
 export interface FleetRow extends Ref {
   readonly desired: number;
   readonly counts: Counts;
-  /** Of the revision that gets new matches, or that a release is waiting for. */
+  /** The image of the revision that gets new matches, or that a release is waiting for. */
   readonly image: string;
   readonly revision?: number;
   /** Set if that is not the current revision. */
   readonly role?: "serving";
   /** Set while a pause holds back a change of its template: the image after that change. */
   readonly waitingImage?: string;
-  /** Its autoscaler's policy. */
+  /** The policy of the fleet's autoscaler. */
   readonly autoscaler?: string;
   /** The known failed matches of the last day. */
   readonly failedMatches: number;
@@ -70,7 +70,7 @@ export interface Ending {
   readonly inMatch: boolean;
   readonly isFailedMatch: boolean;
   readonly matchStart?: number;
-  /** From the fixed list, such as `Crashed`, or `Unhealthy` if the cause is unknown. */
+  /** A reason from the fixed list, such as `Crashed`, or `Unhealthy` if the cause is unknown. */
   readonly reason: string;
   /** The diagnosis of its end. */
   readonly summary: string;
@@ -111,7 +111,7 @@ export interface LeavingNode {
 /** One allocation policy. */
 export interface ClusterRow extends Ref {
   readonly cluster: string;
-  /** It is the cluster that the dashboard shows. */
+  /** True for the cluster that the dashboard shows. */
   readonly isOwn: boolean;
   readonly region: string;
   readonly priority: number;
@@ -121,17 +121,17 @@ export interface ClusterRow extends Ref {
   readonly lastErrorTime?: number;
 }
 
-/** Of the game's container. */
+/** The resources of the game's container. */
 export interface Resources {
   readonly cpuCores?: number;
   readonly memoryBytes?: number;
   readonly memoryLimitBytes?: number;
-  /** Only on a server's page. */
+  /** The CPU limit is sent only for a server's page. */
   readonly cpuLimitCores?: number;
 }
 
 export interface ServerRow extends Ref {
-  /** For an ended server, the reason. */
+  /** The server's state, or the reason if it has ended. */
   readonly state: string;
   readonly phase: Phase;
   readonly fleet?: string;
@@ -292,7 +292,7 @@ export type RequestRow = FleetRequests & { readonly uid: string; readonly title?
 
 export interface Answer extends Pick<AllocationStatus, "state" | "summary"> {
   readonly causes: Page<Omit<Cause, "fleets"> & { readonly key: string; readonly affectsFleets: boolean }>;
-  /** Those with requests or a cause. */
+  /** The fleets with requests or a cause. */
   readonly fleets: Page<RequestRow>;
 }
 
@@ -350,7 +350,7 @@ export interface ServersView {
   readonly fleets: readonly Ref[];
   /** Why earlier failures are missing from the ended servers. */
   readonly recordsUnavailable?: string;
-  /** Only for ended servers. The rows of running ones say it themselves. */
+  /** The fleets' fallbacks, only for ended servers. The rows of running ones say it themselves. */
   readonly fallbacks?: readonly Fallback[];
 }
 
@@ -367,9 +367,9 @@ export interface ServerView {
   readonly lastMatch?: MatchRow;
   /** What `why` says of a server whose matches have all been replaced. */
   readonly replaced?: string;
-  /** Only with reuse. */
+  /** The number of the server's run, only with reuse. */
   readonly run?: number;
-  /** Of its match. They have values only if the page asks for them. */
+  /** The launch parameters of its match. They have values only if the page asks for them. */
   readonly parameters: readonly { readonly name: string; readonly value?: string }[];
   readonly problems: Page<Problem>;
   /** The game's container comes first. Empty if only a record of the server is left. */

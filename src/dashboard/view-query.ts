@@ -25,7 +25,7 @@ export const VIEWS = [
   "server",
   "allocate",
 ] as const;
-/** Enough for any world's name or match ID. */
+/** The longest search, which is enough for any world's name or match ID. */
 const MAX_SEARCH_LENGTH = 1024;
 
 /** Empty strings mean no filter. */
@@ -45,7 +45,7 @@ export interface ViewQuery {
   readonly sinceMs: number | undefined;
   /** Selects those that ended in the hour that starts at this time. */
   readonly hour: number | undefined;
-  /** For servers, `memory` or `cpu`. For matches, `wait` or `load`. */
+  /** The column to sort by. For servers, `memory` or `cpu`. For matches, `wait` or `load`. */
   readonly sort: string;
   /** The UID of the running match, or of the ended server, whose parameters are shown with their values. */
   readonly reveal?: string;

@@ -20,7 +20,7 @@ export interface Diagnosis {
   readonly snapshot: AllocationSnapshot;
   readonly allocations: AllocationStatus;
   readonly problems: readonly Problem[];
-  /** While this has entries, the lack of a problem proves nothing. */
+  /** What could not be checked. While this has entries, the lack of a problem proves nothing. */
   readonly unchecked: readonly Unchecked[];
   /** 3 for a fleet that has a cause, 2 for an error, 1 for a warning or a match that has just failed, and otherwise 0. Retired builds do not count. */
   readonly urgencyOf: (fleetKey: string) => number;

@@ -36,7 +36,7 @@ export interface Evidence {
   readonly hostProblems: readonly Problem[];
   /** The `namespace/name` of the local fleets that run in place. */
   readonly inPlace?: ReadonlySet<string> | undefined;
-  /** By `namespace/name` of the fleet. */
+  /** Each fleet's cause, by `namespace/name`. */
   readonly causes: ReadonlyMap<string, CauseReason | undefined>;
   /** False if the allocators' reports cannot be read, as on Agones. */
   readonly hasCalls: boolean;
@@ -189,7 +189,7 @@ export function orphanedSets({
   });
 }
 
-/** Of a server that still exists. Without `start`, its start is not judged. */
+/** The problems of a server that still exists. Without `start`, its start is not judged. */
 export function serverProblems(
   server: GameServer,
   ending: Ending | undefined,

@@ -34,7 +34,7 @@ export function RolloutNotice({ rollout }: { rollout: RolloutSummary }): VNode |
   );
 }
 
-/** For pages that do not show a fleet's rollout. */
+/** The notice of fallbacks, for pages that do not show a fleet's rollout. */
 export function FallbackNotice({ fallbacks = [] }: { fallbacks: readonly Fallback[] | undefined }): VNode | null {
   if (fallbacks.length === 0) return null;
   return (
