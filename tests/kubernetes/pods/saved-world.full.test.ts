@@ -27,12 +27,13 @@ const game = (build: string): string => `
     socket.send("${build} " + turns, port, address);
   }).bind(8211);`;
 
-/** Copies the examples, with only the image, the command and the requests replaced. */
+/** Copies the examples, with only the image, its PATH, the command and the requests replaced. */
 function writeManifests(build: string): void {
   for (const name of ["world.yaml", "world-files.yaml"]) {
     const text = readFileSync(join(ROOT, "examples/kubernetes", name), "utf8")
       .replace("registry.example.com/my-game:1", scriptGames(cluster.sandbox).imageOf({} as never))
       .replace(/\[\.\/start\.sh.*/, () => JSON.stringify(["/usr/local/bin/node", "--eval", game(build)]))
+      .replace(/( +)volumeMounts:/, '$1env: [{ name: PATH, value: "/bin:/usr/bin" }]\n$&')
       .replace('{ cpu: "1", memory: 2Gi }', "{ cpu: 20m }");
     writeFileSync(join(folder, name), text);
   }
@@ -72,7 +73,7 @@ test("a release keeps the save, and the old build returns after a broken one", a
   expect(await play("look")).toBe("two 1");
   await play("turn 2");
   writeManifests("crashes");
-  await expect(sh(RELEASE)).rejects.toThrow(/blocked/i);
+  await expect(sh(RELEASE.replace("10m", "1m"))).rejects.toThrow(/blocked/i);
   expect(await play("look")).toBe("two 2");
   writeManifests("two");
   await sh("kubectl apply -f world.yaml");
