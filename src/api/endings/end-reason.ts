@@ -1,6 +1,6 @@
 /** The fixed list of reasons why a game server ends. */
 import { memberOf } from "#api/meta/json.ts";
-import { END_REASON_ANNOTATION } from "../agones/constants.ts";
+import { END_REASON_ANNOTATION, ERROR_MESSAGE_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import type { StopFailure } from "../core/container-exit.ts";
 
@@ -118,8 +118,17 @@ export function storedEndReason({ metadata }: GameServer): EndReason | undefined
 export const matchEndedBy = (server: GameServer): string | undefined =>
   storedEndReason(server) === "MatchEnded" ? server.metadata.annotations?.[ENDED_BY_ANNOTATION] : undefined;
 
-/** The update with which Stadion ends a server. */
-export function endedBy(server: GameServer, state: "Shutdown" | "Unhealthy", endReason: EndReason): GameServer {
-  const annotations = { ...server.metadata.annotations, [END_REASON_ANNOTATION]: endReason };
+/** The update with which Stadion ends a server. `message` has details that only the caller knows. */
+export function endedBy(
+  server: GameServer,
+  state: "Shutdown" | "Unhealthy",
+  endReason: EndReason,
+  message?: string,
+): GameServer {
+  const annotations = {
+    ...server.metadata.annotations,
+    [END_REASON_ANNOTATION]: endReason,
+    ...(message && { [ERROR_MESSAGE_ANNOTATION]: message }),
+  };
   return { ...server, metadata: { ...server.metadata, annotations }, status: { ...server.status, state } };
 }

@@ -1,6 +1,6 @@
 /** How the local node agent measures games, and how it ends one that is above an enforced memory limit. */
 import { freemem, totalmem } from "node:os";
-import { CONTAINER_ANNOTATION, ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
+import { CONTAINER_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isInSet } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -18,7 +18,6 @@ import type { Overrun, UsageOptions } from "#local-kube/node/usage/usage-monitor
 import { hasEnded } from "#rules/endings/classify.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { isStopping } from "#rules/gameserver/stopping.ts";
-import { annotate } from "#rules/match/edit.ts";
 import { withEndTime } from "#rules/match/end-cause.ts";
 import { isInMatch } from "#rules/match/read.ts";
 import { readyFlagsOf } from "#rules/pod/wrapper.ts";
@@ -62,7 +61,7 @@ export async function stopForMemory(overrun: Overrun, client: Api, clock: Clock)
       if (typeof (await check.poll(server, update)) === "string") {
         // A set counts an Unhealthy server as a failed start, and deletes it.
         const state = isInSet(server) && !isInMatch(server) ? "Unhealthy" : "Shutdown";
-        const ended = annotate(endedBy(server, state, "OutOfMemory"), { [ERROR_MESSAGE_ANNOTATION]: message });
+        const ended = endedBy(server, state, "OutOfMemory", message);
         return void (await update(withEndTime(server, ended, clock.now())));
       }
     } catch (error) {
