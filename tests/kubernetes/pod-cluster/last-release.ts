@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { CACHE, ROOT } from "#tests/conformance/workspace.ts";
 import { sharedLibraries } from "../../../tools/images/images.ts";
 
-const [version, commit] = ["0.12.0", "c4ffe929"];
+const [version, commit] = ["0.13.0", "ae14ed90"];
 const folder = join(CACHE, `release-${commit}`);
 
 export const LAST_RELEASE = {
