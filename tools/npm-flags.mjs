@@ -1,8 +1,9 @@
-/** The options of `stadion start`, including the global one. */
+/** The options of `stadion start`, including the global ones. */
 const OPTIONS = [
   "data-dir",
   "kubeconfig",
   "context",
+  "in-cluster",
   "api-port",
   "allocator-port",
   "allocator-address",

@@ -11,6 +11,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   "stadion check": "it plays matches at a set rate; see the benchmark check",
   "stadion migrate check": "it needs a Kubernetes cluster that runs Agones",
   "stadion notify": "it runs until it is stopped, on the cache that the row of the dashboard's start times",
+  "stadion support-dashboard": "it runs until it is stopped, and serves the pages that the dashboard's rows time",
   "stadion dev": "it serves one game for as long as that runs",
   "stadion wrap": "it serves one game for as long as that runs",
   "stadion sdk-server": "it serves one game for as long as that runs; see the benchmark sidecar",

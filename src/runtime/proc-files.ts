@@ -142,10 +142,10 @@ export const allPids = async (): Promise<number[]> => (await readdir("/proc")).m
 
 /** The `NAME=value` entries. Undefined for another user's process, and for one that has exited. */
 export async function environmentOf(pid: number): Promise<readonly string[] | undefined> {
-  const read = (folder: string) => readFile(`/proc/${pid}/${folder}/environ`, "utf8").catch(unread);
-  const text = await read(".");
+  const read = (file: string) => readFile(`/proc/${pid}/${file}`, "utf8").catch(unread);
+  const text = await read("environ");
   const thread = text ? undefined : survivingThread(pid);
-  return (thread ? await read(thread) : text)?.split("\0").filter(Boolean);
+  return (thread ? await read(`${thread}/environ`) : text)?.split("\0").filter(Boolean);
 }
 
 /** How many files are read at once. Each read takes a turn of the event loop, which is long on a busy host. */
