@@ -87,11 +87,11 @@ export async function measureStarts(
     target,
   });
   return [
-    compared("start-median", median, "agones", 0.8),
-    compared("start-slowest", slowest, "agones"),
-    compared("start-median-pod", median, "pod"),
-    compared("start-slowest-pod", slowest, "pod"),
-    retried("start-retried", "stadion", 0.05),
-    retried("agones-start-retried", "agones", null),
+    compared("pod-start-median", median, "agones", 0.8),
+    compared("pod-start-slowest", slowest, "agones"),
+    compared("pod-start-median-pod", median, "pod"),
+    compared("pod-start-slowest-pod", slowest, "pod"),
+    retried("pod-start-retried", "stadion", 0.05),
+    retried("agones-pod-start-retried", "agones", null),
   ];
 }

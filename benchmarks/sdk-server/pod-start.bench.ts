@@ -4,8 +4,8 @@
  * Needs what `npm run test:kubernetes` needs, `AGONES_EXAMPLE_GAME` (`agones-example.ts`) and the real Agones (`agones-release.ts`).
  * The targets are for Kubernetes 1.37.
  *
- * - `start-median`, `start-slowest`: against Agones. With the suffix `-pod`, against the time until a plain Pod runs.
- * - `start-retried`, `agones-start-retried`: the games whose first connection to the sidecar failed, against all games.
+ * - `pod-start-median`, `pod-start-slowest`: against Agones. With the suffix `-pod`, against the time until a plain Pod runs.
+ * - `pod-start-retried`, `agones-pod-start-retried`: the games whose first connection to the sidecar failed, against all games.
  */
 import { AGONES_EXAMPLE } from "#tests/kubernetes/pod-cluster/agones-example.ts";
 import { realAgonesVersion } from "#tests/kubernetes/pod-cluster/agones-release.ts";
