@@ -9,6 +9,7 @@ import { PassThrough, Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
+import { createContext, runInContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { colourFilter, screenLines, textLines, withPrefix } from "#cli/console/game-text.ts";
@@ -16,6 +17,7 @@ import { printLines, splitLines } from "#cli/logs/print-lines.ts";
 import type { Terminal } from "#cli/output.ts";
 import { MAX_LINE_LENGTH } from "#cli/simulate/trace/options.ts";
 import { readText } from "#cli/simulate/trace/text.ts";
+import { latestEvents } from "#dashboard/ui/events.ts";
 import { openPool } from "#kube/transport/connection-pool.ts";
 import { watchLines } from "#kube/transport/watch-lines.ts";
 import { listenForStop } from "#local/stop-requests.ts";
@@ -33,6 +35,7 @@ import { AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts"
 import { systemClock } from "#runtime/clock.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { decodeText, readBytes } from "#runtime/text-file.ts";
+import { PAGE_SCRIPT } from "#sdkserver/standalone/page-script.ts";
 import { GrpcClient } from "#tests/process-harness/allocator-clients.ts";
 import { allocatedAs, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { copyInput } from "#wrapper/pipes.ts";
@@ -199,6 +202,39 @@ describe("messages", () => {
       read: (chunks) => flat(watchLines(streamOf(chunks))),
       expected: same,
     }));
+
+  test("the dashboard's frames", () =>
+    expectSameForAnyChunks({
+      input: objects.map((all) => all.map((each) => JSON.stringify(each))),
+      encode: (all) => all.map((each) => `data: ${each}\n\n: heartbeat\n\n`).join(""),
+      read: (chunks) => {
+        const [decoder, shown] = [new TextDecoder(), [] as string[]];
+        const read = latestEvents((data) => shown.push(data));
+        for (const chunk of chunks) read(decoder.decode(chunk, { stream: true }));
+        return shown.at(-1);
+      },
+      expected: (all) => all.at(-1),
+    }));
+
+  test("the GameServers on local mode's page", () => {
+    const document = { getElementById: () => ({}), querySelectorAll: () => [] };
+    // The page's own connection never opens.
+    const page = createContext({ document, TextDecoderStream, fetch: () => new Promise(() => {}) });
+    runInContext(PAGE_SCRIPT, page);
+    return expectSameForAnyChunks({
+      input: objects,
+      encode: (all) => jsonLines(all.map((result) => ({ result }))),
+      read: async (chunks) => {
+        const shown: unknown[] = [];
+        page.show = (server: unknown) => shown.push(structuredClone(server));
+        page.fetch = async () => ({ body: ReadableStream.from(chunks) });
+        await page.follow();
+        return shown;
+      },
+      expected: same,
+      runs: 20,
+    });
+  });
 
   test("JSON objects in a row, up to a limit", () =>
     expectSameForAnyChunks({

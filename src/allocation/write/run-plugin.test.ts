@@ -8,8 +8,10 @@ import { wasmHash } from "#plugins/download-module.ts";
 import { MAX_DOWNLOADS, TooManyDownloads } from "#plugins/module-cache.ts";
 import { assemble, op } from "#plugins/testing/assemble-fixture.ts";
 import { plugin } from "#plugins/testing/plugin-fixture.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
-import { pluginOf, wasmHost } from "./run-plugin.ts";
+import type { Ticket } from "../select/ticket.ts";
+import { pluginOf, runPlugin, wasmHost } from "./run-plugin.ts";
 
 const grow = (pages: number) => [op.i32(pages), op.growMemory];
 const SECRET = "a private document";
@@ -102,4 +104,15 @@ test("downloads that hang are limited, and do not delay a cached module", async 
   await clock.advance(15_000);
   for (const error of await Promise.all(silent)) expect(error).toContain("no response within 15 s");
   expect(await call("/plugin?new")).toBe("input");
+});
+
+test.each([
+  ["too many downloads", new TooManyDownloads(), { code: "Unavailable", info: { reason: "OVERLOADED" } }],
+  ["the request's deadline", TIMED_OUT, { code: "DeadlineExceeded" }],
+  ["the plugin's own error", new Error("unreachable"), { code: "Unknown", info: { reason: "PLUGIN_FAILED" } }],
+])("after %s, the caller can tell whether to try again", async (_, error, failure) => {
+  const ticket = { call: { signal: new AbortController().signal }, startBy: Deadline.after(new FakeClock()) } as Ticket;
+  const options = { callPlugin: () => Promise.reject(error) };
+  const result = runPlugin(ticket, pluginOf({}), { metadata: {}, spec: {} } as never, options as never);
+  await expect(result).rejects.toMatchObject({ failure });
 });

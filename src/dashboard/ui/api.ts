@@ -1,6 +1,7 @@
 /** Requests to the dashboard's server. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { Frame } from "../protocol.ts";
+import { latestEvents } from "./events.ts";
 import { queryString, type Route } from "./route.ts";
 
 const RETRY_MS = 1500;
@@ -110,17 +111,8 @@ export function useLive(route: Route): Live {
   const query = queryOf(route);
   const subject = subjectOf(route);
   useLayoutEffect(() => {
-    const open = (): ((text: string) => void) => {
-      let partial = "";
-      return (text) => {
-        const events = (partial + text).split("\n\n");
-        partial = events.pop() ?? "";
-        const latest = events.findLast((event) => event.startsWith("data: "));
-        if (latest) setLive({ subject, query, frame: JSON.parse(latest.slice("data: ".length)) });
-      };
-    };
     return follow(`view?${query}`, {
-      open,
+      open: () => latestEvents((data) => setLive({ subject, query, frame: JSON.parse(data) })),
       maxSilenceMs: MAX_SILENCE_MS,
       close: (error = new ApiError(0)) =>
         setLive(({ frame, ...last }) => ({
