@@ -103,7 +103,9 @@ test("players who get another server are not refunded, and the others are, once"
   await expect.poll(() => printed, POLL).toEqual([...closed, `match ${goesOn.match}: Completed`]);
 });
 
-test("no match is lost, doubled or ended by mistake when a matchmaker is killed", { tags: "slow" }, async () => {
+test("no match is lost, doubled or ended by mistake when a matchmaker is killed", {
+  tags: ["slow", "full"],
+}, async () => {
   const random = seededRandom(1);
   const cluster = await Cluster.open(...names(3 * ROUNDS * MATCHES_PER_ROUND));
   const { start } = matchmakers(await cluster.serve());

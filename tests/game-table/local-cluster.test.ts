@@ -1,6 +1,7 @@
 /**
  * What a game with reuse finds on the local cluster, beside the table.
  * @module-tag slow
+ * @module-tag full
  */
 
 import { createSocket } from "node:dgram";

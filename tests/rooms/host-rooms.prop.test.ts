@@ -1,6 +1,7 @@
 /**
  * Checks the contract of `hostRooms` against random arrivals, closes and faults. The numbers refer to its rules.
  * @module-tag slow
+ * @module-tag full
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * `stadion check` on a local cluster. tests/kubernetes/pods/nodes-check has the faults that need real nodes.
  * @module-tag slow
+ * @module-tag full
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * Why servers ended, with real processes.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";

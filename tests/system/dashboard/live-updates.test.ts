@@ -1,6 +1,7 @@
 /**
  * Every dialog and form in Chromium while its object changes, and the page while its connection is silent.
  * @module-tag slow
+ * @module-tag full
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * A fleet's conditions, replicas and events, through kubectl.
  * @module-tag slow
+ * @module-tag full
  */
 import { afterEach, describe, expect, it } from "vitest";
 import { parseJson, stringifyJson } from "#api/meta/json.ts";

@@ -2,6 +2,7 @@
  * Agones' Node.js SDK, the forwarder and the node SDK server as processes.
  *
  * @module-tag slow
+ * @module-tag full
  */
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";

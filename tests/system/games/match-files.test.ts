@@ -1,6 +1,7 @@
 /**
  * The scripts of the guide to a match's files, `STADION_MATCH` and drains, on the local cluster.
  * @module-tag slow
+ * @module-tag full
  */
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -2,6 +2,7 @@
  * A leaking game is measured and stopped, and the games beside it go on.
  *
  * @module-tag slow
+ * @module-tag full
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

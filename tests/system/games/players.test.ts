@@ -2,6 +2,7 @@
  * `--players-command` on a local cluster. A file stands in for the game's answer.
  *
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * `examples/rooms` on a local cluster: in Chromium with its one command, and with a backend and games that crash.
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * Counters, lists and players of a game that uses the published SDK, as fleets, matchmakers and the game see them.
  * @module-tag slow
+ * @module-tag full
  */
 
 import { expect, it } from "vitest";

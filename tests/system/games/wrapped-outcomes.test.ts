@@ -2,6 +2,7 @@
  * The outcome of a wrapped game's match, for each way of stopping it. The game dies of SIGTERM.
  *
  * @module-tag slow
+ * @module-tag full
  */
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";

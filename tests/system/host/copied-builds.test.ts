@@ -1,6 +1,7 @@
 /**
  * `--copy` on a real local cluster.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

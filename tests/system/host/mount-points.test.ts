@@ -1,6 +1,7 @@
 /**
  * Games that mount their saves in a folder that Stadion deletes. The cluster runs in a mount namespace of its own.
  * @module-tag slow
+ * @module-tag full
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

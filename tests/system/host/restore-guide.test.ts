@@ -1,6 +1,7 @@
 /**
  * The single-host guide's backup and restore, each block in a new shell.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";

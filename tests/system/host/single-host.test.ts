@@ -1,6 +1,7 @@
 /**
  * A host that runs games without an SDK, is restarted as a service, and is restored from a backup.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";

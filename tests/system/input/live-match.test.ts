@@ -1,6 +1,7 @@
 /**
  * Oversized and foreign input against the real programs, with a limited heap, while a match runs.
  * @module-tag slow
+ * @module-tag full
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
