@@ -26,7 +26,7 @@ const dump = (mib: number) => (copy: string) => write(join(copy, "crash.dmp"), B
 
 /** With `diskMib`, the node has a disk of its own. Resolves with undefined if that cannot be mounted. */
 async function openNode(limits?: FileLimits, diskMib?: number) {
-  const home = fs.mkdtempSync(join(tmpdir(), "stadion-failed-"));
+  const home = fs.mkdtempSync(join(tmpdir(), "stadion-failed-é-"));
   onTestFinished(() => {
     if (diskMib) spawnSync("umount", ["-l", home]);
     fs.rmSync(home, { recursive: true });
@@ -172,3 +172,25 @@ test("leaves room for the next copy during a crash loop on a small disk", async 
   for (const uid of "abcdefgh") await node.end(uid, dump(2), { fleet: uid });
   expect(await node.kept()).toEqual(["h", "g"]);
 });
+
+test.for([0, FEW_CALLS])(
+  "files with names in any encoding are kept, beside %i others",
+  { tags: "linux" },
+  async (others) => {
+    const node = await openNode();
+    const folders = [Buffer.from("Jürgen", "latin1"), Buffer.from("世界")];
+    const demoIn = (root: string, folder: Buffer) =>
+      Buffer.concat([Buffer.from(`${root}/`), folder, Buffer.from("/"), folder]);
+    const files = await node.end("a", (copy) => {
+      for (let at = 0; at < others; at++) write(join(copy, `${at}.log`));
+      for (const folder of folders) {
+        fs.mkdirSync(Buffer.concat([Buffer.from(`${copy}/`), folder]));
+        fs.writeFileSync(demoIn(copy, folder), "demo");
+      }
+    });
+    expect(folders.map((folder) => fs.readFileSync(demoIn(files?.folder ?? "", folder), "utf8"))).toEqual([
+      "demo",
+      "demo",
+    ]);
+  },
+);

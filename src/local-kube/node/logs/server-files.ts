@@ -4,7 +4,7 @@
  */
 import { constants, existsSync } from "node:fs";
 import { copyFile, lstat, mkdir, readdir, rename, rm, statfs } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { RESERVE_BYTES } from "#runtime/file-tree.ts";
 import { removeTree } from "#runtime/remove-tree.ts";
 import { type ChangedFile, changedFiles } from "../process/build-copies.ts";
@@ -99,7 +99,7 @@ export class ServerFiles {
     await this.#shrink(group, this.#limits.maxFleetBytes - bytes, fleetOf(pod));
     await this.#shrink(group, maxAllBytes - bytes);
     let moved = 0;
-    for (const { file, path } of chosen) if (await move(file, join(this.#folder(group, pod.uid), path))) moved++;
+    for (const file of chosen) if (await move(file, this.#folder(group, pod.uid))) moved++;
     if (moved > 0) this.#kept.set(pod.uid, { group, fleet: fleetOf(pod), bytes });
     else await removeTree(this.#folder(group, pod.uid));
     return { bytes, omitted: changed.length - moved };
@@ -133,9 +133,11 @@ export class ServerFiles {
 }
 
 /** A file keeps its mode and owner, because it may be a hard link to a save. The folders above it are private. */
-async function move(from: string, to: string): Promise<boolean> {
+async function move({ file, path }: ChangedFile, folder: string): Promise<boolean> {
+  const inFolder = (bytes: string): Buffer => Buffer.concat([Buffer.from(folder + sep), Buffer.from(bytes, "latin1")]);
+  const [from, to] = [Buffer.from(file, "latin1"), inFolder(path)];
   try {
-    await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+    await mkdir(inFolder(dirname(path)), { recursive: true, mode: 0o700 });
     await rename(from, to).catch((error: NodeJS.ErrnoException) =>
       error.code === "EXDEV" ? copyFile(from, to, constants.COPYFILE_FICLONE) : Promise.reject(error),
     );

@@ -64,7 +64,7 @@ async function hideOuterPackage(scratch: string): Promise<void> {
 }
 
 export interface ChangedFile {
-  /** Absolute, and relative to the copy. */
+  /** The absolute path, and the path in the copy. A game can use any encoding for a name, so both have one character for each byte. */
   readonly file: string;
   readonly path: string;
   readonly stats: Pick<Stats, "dev" | "size" | "blocks" | "ctimeMs">;
@@ -92,12 +92,13 @@ async function findChanged(
   const skipUnreadable = (error: NodeJS.ErrnoException): undefined => {
     if (!error.syscall) throw error;
   };
+  const root = Buffer.from(copy + sep).toString("latin1");
   const found: ChangedFile[] = [];
   const visit = async (prefix: string): Promise<void> => {
-    for (const name of (await readdir(copy + sep + prefix).catch(skipUnreadable)) ?? []) {
+    for (const name of (await readdir(Buffer.from(root + prefix, "latin1"), "latin1").catch(skipUnreadable)) ?? []) {
       const path = prefix + name;
-      const file = copy + sep + path;
-      const stats = await lstat(file).catch(skipUnreadable);
+      const file = root + path;
+      const stats = await lstat(Buffer.from(file, "latin1")).catch(skipUnreadable);
       if (stats?.isDirectory() && stats.dev === device) await visit(path + sep);
       if (!stats?.isFile()) continue;
       const { dev, size, blocks, ctimeMs, mtimeMs, birthtimeMs } = stats;
