@@ -1,6 +1,7 @@
 /** Decides when a terminating sidecar can exit while its game may still be running. */
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeRequestReady, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { lastSdkWrite } from "#rules/match/write-ids.ts";
 
 export interface EndSnapshot {
   /** The last seen version. `undefined` before it is loaded and after it is deleted. */
@@ -20,6 +21,7 @@ export function mayEnd({ gameServer, gone, asked }: EndSnapshot): boolean {
   return !gameServer || isBeforeRequestReady(gameServer);
 }
 
-/** Whether a server was deleted before its current run requested a state. */
+/** Whether a server was deleted before its current run requested a state. A scale-down hides that state with Shutdown. */
 export const isAbandoned = (gameServer: GameServer): boolean =>
-  isBeingDeleted(gameServer) && isBeforeRequestReady(gameServer);
+  isBeingDeleted(gameServer) &&
+  (isBeforeRequestReady(gameServer) || (gameServer.status?.state === "Shutdown" && !lastSdkWrite(gameServer)));

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
@@ -63,26 +64,32 @@ async function openPod() {
   }
 
   const kills = async () => (await api.client.get(GAMESERVERS, "default", "game")).status?.counters?.kills?.count;
-  async function deleteIn(state: string) {
-    const patch = { metadata: { finalizers: ["example.com/held"] }, status: { state } };
+  async function deleteIn(state: string, annotations = {}) {
+    const patch = { metadata: { annotations, finalizers: ["example.com/held"] }, status: { state } };
     await api.client.patch(GAMESERVERS, "default", "game", { type: "merge", patch });
     await api.client.delete(GAMESERVERS, "default", "game");
   }
   return { stateFile, faults, start, kills, deleteIn };
 }
 
-test.each(["Creating", "Scheduled"])("a sidecar that finds its server deleted in %s needs no signal", async (state) => {
-  const { start, deleteIn } = await openPod();
-  await deleteIn(state);
-  await expect((await start()).ended()).resolves.toBeUndefined();
-});
+test.each(["Creating", "Scheduled", "Shutdown"])(
+  "a sidecar that finds its server deleted in %s needs no signal",
+  async (state) => {
+    const { start, deleteIn } = await openPod();
+    await deleteIn(state);
+    await expect((await start()).ended()).resolves.toBeUndefined();
+  },
+);
 
-test("a sidecar that finds its server deleted during a match keeps serving the game", async () => {
-  const { start, deleteIn } = await openPod();
-  await deleteIn("Allocated");
-  const { add } = await start();
-  expect([await add(1), await add(1)]).toEqual([200, 200]);
-});
+test.each(["Allocated", "Shutdown"])(
+  "a sidecar that finds its server deleted in %s keeps serving a game that has used it",
+  async (state) => {
+    const { start, deleteIn } = await openPod();
+    await deleteIn(state, { [SDK_WRITE_ANNOTATION]: "earlier.1" });
+    const { add } = await start();
+    expect([await add(1), await add(1)]).toEqual([200, 200]);
+  },
+);
 
 test("calls are on disk when they return, and are written once after two crashes in one API outage", async () => {
   const { stateFile, faults, start, kills } = await openPod();
