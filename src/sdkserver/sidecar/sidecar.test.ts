@@ -81,15 +81,15 @@ test.each(["Creating", "Scheduled", "Shutdown"])(
   },
 );
 
-test.each(["Allocated", "Shutdown"])(
-  "a sidecar that finds its server deleted in %s keeps serving a game that has used it",
-  async (state) => {
-    const { start, deleteIn } = await openPod();
-    await deleteIn(state, { [SDK_WRITE_ANNOTATION]: "earlier.1" });
-    const { add } = await start();
-    expect([await add(1), await add(1)]).toEqual([200, 200]);
-  },
-);
+test.each([
+  ["during a match", "Allocated", {}],
+  ["after its game has written to it", "Shutdown", { [SDK_WRITE_ANNOTATION]: "earlier.1" }],
+])("a sidecar that finds its server deleted %s keeps serving the game", async (_, state, annotations) => {
+  const { start, deleteIn } = await openPod();
+  await deleteIn(state, annotations);
+  const { add } = await start();
+  expect([await add(1), await add(1)]).toEqual([200, 200]);
+});
 
 test("calls are on disk when they return, and are written once after two crashes in one API outage", async () => {
   const { stateFile, faults, start, kills } = await openPod();
