@@ -3,7 +3,7 @@ variable "REGISTRY" {
 }
 
 variable "TAG" {
-  default = "0.13.0"
+  default = "0.14.0"
 }
 
 # Comma-separated, such as linux/amd64,linux/arm64. Empty builds for this machine.

@@ -8,7 +8,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -31,7 +31,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -46,7 +46,7 @@ metadata:
   name: "agones-sdk"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -65,7 +65,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
   annotations:

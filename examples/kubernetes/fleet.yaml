@@ -16,7 +16,7 @@ spec:
         spec:
           containers:
             - name: simple-game-server
-              image: localhost/stadion-simple-game-server:0.13.0
+              image: localhost/stadion-simple-game-server:0.14.0
               resources:
                 requests: { cpu: 20m, memory: 64Mi }
                 limits: { memory: 128Mi }

@@ -33,7 +33,7 @@ spec:
             capabilities: { drop: [ALL] }
       containers:
         - name: game
-          image: localhost/stadion-simple-game-server:0.13.0
+          image: localhost/stadion-simple-game-server:0.14.0
           command: [/pre-pull/busybox, sleep, 3650d]
           volumeMounts: [{ name: busybox, mountPath: /pre-pull, readOnly: true }]
           resources:

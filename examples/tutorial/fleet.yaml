@@ -16,4 +16,4 @@ spec:
         spec:
           containers:
             - name: game
-              image: localhost/stadion-simple-game-server:0.13.0
+              image: localhost/stadion-simple-game-server:0.14.0

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(agones VERSION 0.13.0 DESCRIPTION "Stadion's game server SDK" LANGUAGES CXX)
+project(agones VERSION 0.14.0 DESCRIPTION "Stadion's game server SDK" LANGUAGES CXX)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
   message(FATAL_ERROR "The SDK needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "

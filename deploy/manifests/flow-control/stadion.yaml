@@ -7,7 +7,7 @@ metadata:
   name: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 value: 1000000
@@ -21,7 +21,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -41,7 +41,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -61,7 +61,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 ---
@@ -73,7 +73,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 ---
@@ -85,7 +85,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 ---
@@ -97,7 +97,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -114,11 +114,11 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 data:
-  image: "localhost/stadion-simple-game-server:0.13.0"
+  image: "localhost/stadion-simple-game-server:0.14.0"
 ---
 # Source: stadion/templates/restore-marker.yaml
 apiVersion: v1
@@ -138,7 +138,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -155,7 +155,7 @@ metadata:
   name: "agones-controller"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -186,7 +186,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -209,7 +209,7 @@ metadata:
   name: "stadion-viewer"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -235,7 +235,7 @@ metadata:
   name: "stadion-releaser"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -264,7 +264,7 @@ metadata:
   name: "stadion-operator"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -291,7 +291,7 @@ metadata:
   name: "stadion-cluster-viewer"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -315,7 +315,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -334,7 +334,7 @@ metadata:
   name: "agones-controller-access"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -353,7 +353,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -373,7 +373,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -392,7 +392,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -407,7 +407,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -421,7 +421,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -435,7 +435,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -449,7 +449,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -463,7 +463,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -477,7 +477,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -497,7 +497,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -517,7 +517,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -537,7 +537,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -557,7 +557,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -577,7 +577,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -597,7 +597,7 @@ metadata:
   namespace: "kube-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -617,7 +617,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -637,7 +637,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -657,7 +657,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -677,7 +677,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: allocator
     heritage: Helm
     release: agones-manual
@@ -700,7 +700,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -722,7 +722,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -743,7 +743,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -764,7 +764,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -783,7 +783,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -806,7 +806,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -829,7 +829,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -885,7 +885,7 @@ spec:
               multicluster.agones.dev/role: allocator
       containers:
         - name: agones-allocator
-          image: "localhost/stadion-allocator:0.13.0"
+          image: "localhost/stadion-allocator:0.14.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -977,7 +977,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -1034,7 +1034,7 @@ spec:
               agones.dev/role: controller
       containers:
         - name: agones-controller
-          image: "localhost/stadion-controller:0.13.0"
+          image: "localhost/stadion-controller:0.14.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1095,7 +1095,7 @@ spec:
             - name: PROMETHEUS_EXPORTER
               value: "true"
             - name: RUNNER_IMAGE
-              value: "localhost/stadion-runner:0.13.0"
+              value: "localhost/stadion-runner:0.14.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT
@@ -1103,7 +1103,7 @@ spec:
             - name: SIDECAR_CPU_REQUEST
               value: "30m"
             - name: SIDECAR_IMAGE
-              value: "localhost/stadion-sdk:0.13.0"
+              value: "localhost/stadion-sdk:0.14.0"
             - name: SIDECAR_MEMORY_LIMIT
               value: "0"
             - name: SIDECAR_MEMORY_REQUEST
@@ -1138,7 +1138,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -1193,7 +1193,7 @@ spec:
               agones.dev/role: extensions
       containers:
         - name: agones-extensions
-          image: "localhost/stadion-extensions:0.13.0"
+          image: "localhost/stadion-extensions:0.14.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1279,7 +1279,7 @@ metadata:
   labels:
     agones.dev/role: ping
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -1330,7 +1330,7 @@ spec:
               agones.dev/role: ping
       containers:
         - name: agones-ping
-          image: "localhost/stadion-ping:0.13.0"
+          image: "localhost/stadion-ping:0.14.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1378,11 +1378,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-6633d8d6"
+  name: "stadion-certificates-63a0c661"
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     component: certificates
     heritage: Helm
     release: agones-manual
@@ -1403,7 +1403,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: certificates
-          image: "localhost/stadion-hooks:0.13.0"
+          image: "localhost/stadion-hooks:0.14.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1432,7 +1432,7 @@ metadata:
   name: "v1.allocation.agones.dev"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1449,7 +1449,7 @@ metadata:
   name: "agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1531,7 +1531,7 @@ metadata:
   name: "zzz-agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1566,7 +1566,7 @@ metadata:
   name: "agones-managed-fields-webhook"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1605,7 +1605,7 @@ metadata:
   name: "agones-validation-webhook"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1658,7 +1658,7 @@ metadata:
   name: "stadion-allocations"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1687,7 +1687,7 @@ metadata:
   name: "stadion-allocations.default"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1716,7 +1716,7 @@ metadata:
   name: "stadion-leases"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1752,7 +1752,7 @@ metadata:
   name: "stadion-updates"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1797,7 +1797,7 @@ metadata:
   name: "stadion-components"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1832,7 +1832,7 @@ metadata:
   name: "stadion-sdk-writes"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1861,7 +1861,7 @@ metadata:
   name: "stadion-sdk-reads"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1899,7 +1899,7 @@ metadata:
   name: "stadion-allocations"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1918,7 +1918,7 @@ metadata:
   name: "stadion-sdk"
   labels:
     app: agones
-    chart: stadion-0.13.0
+    chart: stadion-0.14.0
     heritage: Helm
     release: agones-manual
 spec:

@@ -23,7 +23,7 @@ spec:
         spec:
           containers:
             - name: simple-game-server
-              image: localhost/stadion-simple-game-server:0.13.0
+              image: localhost/stadion-simple-game-server:0.14.0
               resources:
                 # Write quantities as Kubernetes prints them: 20m, not 0.02.
                 requests: { cpu: 20m, memory: 64Mi }

@@ -13,7 +13,7 @@ metadata:
   namespace: agones-system
 spec:
   url: oci://registry.example.com/games/stadion
-  ref: { tag: 0.13.0 }
+  ref: { tag: 0.14.0 }
   # secretRef: { name: stadion-registry }
   layerSelector: { mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip, operation: copy }
   interval: 10m
