@@ -5,7 +5,7 @@ import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#a
 import { inNamespaceOfBoth } from "./agreement/agree.ts";
 import { type ApiResponse, type ApiServer, objectPath } from "./agreement/api-server.ts";
 import { manifests } from "./agreement/objects.ts";
-import { answersOf, RANDOM } from "./agreement/random.ts";
+import { type Answers, answersOf, RANDOM } from "./agreement/random.ts";
 
 const stored = manifests.map(({ object }) => object).filter(({ kind }) => kind !== "GameServerAllocation");
 
@@ -73,9 +73,14 @@ function damaged(object: JsonObject, damages: readonly Damage[]): JsonObject {
   }, object);
 }
 
-/** Kubernetes accepts arrays for strings that have a format. See `maintainers/minor-differences.md`. */
-const isDocumented = (embedded: JsonValue | undefined): boolean =>
-  /must be of type \S+: \\"array\\"/.test(stringifyJson(embedded ?? null));
+/** The differences in `maintainers/minor-differences.md` that these requests can meet. */
+function isDocumented({ kubernetes = null, embedded = null }: Answers): boolean {
+  // Kubernetes accepts arrays for strings that have a format.
+  if (/must be of type \S+: \\"array\\"/.test(stringifyJson(embedded))) return true;
+  // Kubernetes 1.37 rejects an integer outside its format's range.
+  const isAccepted = isJsonObject(embedded) && Number(embedded.status) < 300;
+  return isAccepted && stringifyJson(kubernetes).includes("must be of type integer with format int32");
+}
 
 const damages = fc.array(damage, { minLength: 1, maxLength: 2 });
 
@@ -84,9 +89,9 @@ async function expectAgreement(
   ask: (server: ApiServer) => Promise<ApiResponse>,
   applied: readonly Damage[],
 ): Promise<void> {
-  const { embedded, found } = await answersOf(both, ask);
-  if (isDocumented(embedded)) return;
-  expect(found, stringifyJson(applied as unknown as JsonValue)).toEqual([]);
+  const answers = await answersOf(both, ask);
+  if (isDocumented(answers)) return;
+  expect(answers.found, stringifyJson(applied as unknown as JsonValue)).toEqual([]);
 }
 
 test("both servers respond identically to a randomly mutated create", { timeout: 600_000 }, async () => {

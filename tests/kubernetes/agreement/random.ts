@@ -11,7 +11,8 @@ export const RANDOM = {
   endOnFailure: true,
 };
 
-interface Answers {
+export interface Answers {
+  readonly kubernetes: JsonValue | undefined;
   readonly embedded: JsonValue | undefined;
   /** The differences between the responses. */
   readonly found: readonly string[];
@@ -28,7 +29,10 @@ export async function answersOf(
       return normalised({ status, warnings: [...warnings].toSorted(), body }, ["duel-"]);
     }),
   );
-  if (kubernetesVersion() === DEFAULT_KUBERNETES_VERSION) return { embedded, found: differences(kubernetes, embedded) };
   // The embedded server has the pinned version's wording, so another version can agree only on what it accepts.
-  return { embedded, found: differences(withoutMessages(kubernetes ?? null), withoutMessages(embedded ?? null)) };
+  const found =
+    kubernetesVersion() === DEFAULT_KUBERNETES_VERSION
+      ? differences(kubernetes, embedded)
+      : differences(withoutMessages(kubernetes ?? null), withoutMessages(embedded ?? null));
+  return { kubernetes, embedded, found };
 }
