@@ -1,4 +1,7 @@
-/** @module-tag slow */
+/**
+ * @module-tag slow
+ * @module-tag full
+ */
 import { join } from "node:path";
 import { ROOT, useCluster } from "#tests/process-harness/cluster.ts";
 import { IMAGE } from "#tests/process-harness/manifests.ts";

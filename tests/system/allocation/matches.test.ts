@@ -1,6 +1,7 @@
 /**
  * The match service with real games, through the CLI, REST and `start()`.
  * @module-tag slow
+ * @module-tag full
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * On a slow disk, only durable writes wait. Skipped if strace is not installed.
  * @module-tag slow
+ * @module-tag full
  */
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * The `stadion` CLI against a real cluster.
  * @module-tag slow
+ * @module-tag full
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";

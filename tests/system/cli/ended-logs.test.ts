@@ -1,6 +1,7 @@
 /**
  * The logs of ended servers, with real processes.
  * @module-tag slow
+ * @module-tag full
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * A new user's likely mistakes, and the guides' recipes for a game that runs from a folder.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

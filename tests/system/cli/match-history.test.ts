@@ -1,6 +1,7 @@
 /**
  * The history of matches on the local cluster. With `UPGRADE_FROM`, the path of the last release's clone, that release runs in between.
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

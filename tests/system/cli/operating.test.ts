@@ -1,6 +1,7 @@
 /**
  * `logs`, `send`, `console`, `exec` and `why` with real processes.
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

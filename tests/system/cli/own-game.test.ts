@@ -1,6 +1,7 @@
 /**
  * One command line for a game without an SDK, through `run`, `dev`, `init` and `apply`.
  * @module-tag slow
+ * @module-tag full
  */
 import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * Autoscaler policies, through kubectl.
  * @module-tag slow
+ * @module-tag full
  */
 
 import { once } from "node:events";

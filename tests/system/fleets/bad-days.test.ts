@@ -1,6 +1,7 @@
 /**
  * The days of `npm run bench -- bad-days`, with the real controllers on a fake clock.
  * @module-tag slow
+ * @module-tag full
  */
 import { expect, test } from "vitest";
 import { DAYS, type Day, outage } from "../../../benchmarks/bad-days/days.ts";

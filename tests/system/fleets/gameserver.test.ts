@@ -1,6 +1,7 @@
 /**
  * A standalone game server as seen by kubectl, players and its game, with and without sidecar containers.
  * @module-tag slow
+ * @module-tag full
  */
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";

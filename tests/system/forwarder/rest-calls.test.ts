@@ -2,6 +2,7 @@
  * A game that opens a connection for each REST call, and does not wait for the responses.
  *
  * @module-tag slow
+ * @module-tag full
  */
 import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,6 +1,7 @@
 /**
  * The browser game in Chromium: with its one command, and behind nginx as the guide sets up a single host.
  * @module-tag slow
+ * @module-tag full
  */
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,6 +1,7 @@
 /**
  * Games that start on allocation, on the local cluster.
  * @module-tag slow
+ * @module-tag full
  */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

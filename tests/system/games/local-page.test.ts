@@ -1,6 +1,7 @@
 /**
  * Local mode's page in a real browser. It shows the current GameServer, and its buttons change it.
  * @module-tag slow
+ * @module-tag full
  */
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
  * One unmodified game that uses a published client, run in local mode, with `stadion dev` and in a fleet.
  * @module-tag slow
+ * @module-tag full
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -24,7 +24,7 @@ async function startWithServers(): Promise<void> {
   await cluster.servers("arena", 2);
 }
 
-describe("cluster shutdown", { tags: "slow" }, () => {
+describe("cluster shutdown", { tags: ["slow", "full"] }, () => {
   it.each(["SIGTERM", "SIGHUP"] as const)("is graceful on %s", async (signal) => {
     await startWithServers();
     const path = "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations";

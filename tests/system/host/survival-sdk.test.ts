@@ -1,6 +1,7 @@
 /**
  * Acknowledged SDK calls survive crashes of the components that store them.
  * @module-tag slow
+ * @module-tag full
  */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

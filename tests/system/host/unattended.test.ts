@@ -1,6 +1,7 @@
 /**
  * Runs the nightly script of docs/guides/unattended.md on the world of docs/guides/one-world.md, without its pauses.
  * @module-tag slow
+ * @module-tag full
  */
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
