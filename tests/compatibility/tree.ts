@@ -54,8 +54,8 @@ export function whyUnloadable(tree: string, file: string): string | undefined {
   }
 }
 
-/** The checkout has other versions of these, or none. Another fast-check would generate other cases. */
-const RELEASED_LIBRARIES = ["fast-check", "@google-cloud/agones-sdk", "prom-client"];
+/** The release's tests get its versions of these. Another fast-check would generate other cases. */
+const RELEASED_LIBRARIES = ["fast-check", "@google-cloud/agones-sdk"];
 
 export function useReleasedLibraries(checkout: string, commit: string, tree: string): void {
   const manifest = execFileSync("git", ["show", `${commit}:package.json`], { cwd: checkout, encoding: "utf8" });
