@@ -40,6 +40,14 @@ export const DIFFERENCES: readonly Difference[] = [
     from: "/deleted with the server.*arena-saves/s",
     to: "/next server does not get.*arena-saves/s",
   },
+  {
+    reason: "addition",
+    why: "A client's header also gives the age of its call.",
+    file: "tests/clients/scenarios/calls.ts",
+    from: 'rest.join(";"));',
+    to: 'rest.filter((each) => !each.startsWith("age=")).join(";"));',
+    clients: "new",
+  },
   ...[
     {
       file: "tests/wire/record.ts",
