@@ -57,6 +57,8 @@ export interface TrafficOptions {
   readonly turnMs?: number;
   /** Requests ask for a free room on an Allocated server first. The template needs the counter `rooms`. */
   readonly isShared?: boolean;
+  /** A backend ends each match by deleting its GameServer. */
+  readonly deletesServers?: boolean;
 }
 
 export class Traffic {
@@ -84,7 +86,7 @@ export class Traffic {
   constructor(world: World, options: TrafficOptions = {}) {
     const defaults = { seed: 1, everyMs: 1000, matchMs: 20_000, startMs: 1000, backgroundFailures: 0, turnMs: 500 };
     this.#world = world;
-    this.#options = { ...defaults, isShared: false, restartsAtOnce: false, ...options };
+    this.#options = { ...defaults, isShared: false, restartsAtOnce: false, deletesServers: false, ...options };
     this.#random = seededRandom(this.#options.seed);
     world.nodes.gamesBecomeReady = false;
   }
@@ -214,6 +216,8 @@ export class Traffic {
     const ended = matches.values().find(({ endsAt }) => now >= endsAt);
     if (!ended) return;
     if (ended.crashes) return this.crash(server);
+    if (this.#options.deletesServers)
+      return unlessNotFound(this.#world.api.client.delete(GAMESERVERS, "default", server.metadata.name ?? ""));
     if (matches.size === 1) return this.#shutDown(server);
     const status = { ...server.status, counters: { rooms: { ...rooms, count: BigInt(matches.size - 1) } } };
     if (await tried(this.#world.api.client.update(GAMESERVERS, { ...server, status }))) matches.delete(ended);

@@ -35,7 +35,7 @@ export interface Uptime {
 export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | "hasRecentFailures"> {
   /** Time beyond the probation is not counted. */
   readonly uptimes: readonly Uptime[];
-  /** Matches that were completed on servers that had been up for some time. */
+  /** Matches that ended without a failure, on servers that had been up for some time. */
   readonly completed: number;
   /** A server has stayed up for the probation. */
   readonly hasSurvived: boolean;

@@ -74,7 +74,7 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
 
   const outdated = old.map(replicaCounts);
   const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(outdated, ({ busy }) => busy) - occupied);
-  // In a busy fleet some servers are always starting, so those that have completed a match count too.
+  // In a busy fleet some servers are always starting, so those that have finished a match count too.
   const up = availableReplicas + (observation?.completed ?? 0);
   const stage = decideStage({ ...revisions, fleet, rollout, health, games, needed, up });
   const rules = STAGES[stage];

@@ -7,10 +7,12 @@ import { END_REASONS } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
 import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
+import { isLaunching } from "#rules/gameserver/launch.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ControllerInformers } from "../informers.ts";
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
+import { countsAs } from "./decide-matches.ts";
 import type { Revisions } from "./decide-revision.ts";
 import type { LaunchBlame } from "./launch-blame.ts";
 import type { UpChanges } from "./new-servers.ts";
@@ -76,16 +78,20 @@ export class ProbationTracker {
 
   /** Takes the end of a match, or of a server that was up. */
   noteEnd(end: MatchEnd): void {
-    const { after } = end;
+    const { after, reason } = end;
     const outcome = matchOutcome(end);
     if (outcome === "Failed" && this.#blame.isCallersFault(after)) return;
     const now = this.#clock.monotonic();
     const upMs = this.#upMs(after, now);
-    if (outcome === "Completed") {
-      if (upMs >= MIN_PROBATION_MS) this.#completed++;
+    // A backend may end every match by deleting its server.
+    const isPlayed = outcome === "Completed" || (outcome !== undefined && reason === "Deleted" && !isLaunching(after));
+    if (isPlayed) {
       this.#hasOutlived ||= upMs >= this.#healthCheckMs;
       this.#servingSince = Math.min(this.#servingSince, now - upMs);
     }
+    // After any other end but a failure, only a server that has outlasted the probation is known to have worked.
+    const requiredMs = isPlayed ? MIN_PROBATION_MS : this.#probationMs;
+    if (outcome && upMs >= requiredMs && countsAs(end, this.#clock.now()) !== "failed") this.#completed++;
     const failure = upMs < this.#probationMs && whyFailed(end, this.#informers.pods.lister.get(objectKey(after)));
     if (failure) this.#earlyFailure = `${failure}; servers are failing shortly after becoming Ready`;
     // Reset a reused server's uptime now, because its next run may be Ready before the fleet's next pass.

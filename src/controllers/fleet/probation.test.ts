@@ -30,6 +30,14 @@ describe("a build that fails after Ready", () => {
     }
   });
 
+  test("is never Complete, even if some of its matches end first by a deletion", async () => {
+    const { traffic } = await fixed(4, { everyMs: 2000, matchMs: 1000, turnMs: 1000, deletesServers: true });
+    await traffic.idle(3000);
+    await traffic.release("dies");
+    await traffic.run(40_000);
+    expect(await traffic.rollout()).toMatchObject({ phase: "Blocked", stableRevision: 1 });
+  });
+
   test("gets no more matches once it is Blocked", async () => {
     const spec = { strategy: { rollingUpdate: { maxSurge: 6 } } };
     const { world, traffic } = await fixed(6, { spec, turnMs: 1000 });
@@ -78,11 +86,37 @@ describe("a good build completes under traffic", () => {
       2,
       { spec: withHealth({}), everyMs: 2000, matchMs: 2000, turnMs: 1000 },
     ],
+    [
+      "if every server is deleted before the probation is over",
+      2,
+      { spec: withHealth({}), everyMs: 2000, matchMs: 2000, turnMs: 1000, deletesServers: true },
+    ],
   ])("%s", async (_, buffer, options) => {
     const { traffic } = await autoscaled(buffer, options);
     await traffic.run(10 * options.turnMs);
     await traffic.release("good2");
     expect(await traffic.runUntil(({ phase }) => phase === "Complete", 50_000)).toMatchObject({ stableRevision: 2 });
+  });
+
+  const limited = { template: { spec: { ...templateOf("good").spec, lifetime: { maxAllocatedSeconds: 15 } } } };
+  test.each([
+    ["Shutdown()", {}],
+    ["a deletion", { deletesServers: true }],
+    ["lifetime.maxAllocatedSeconds", { spec: limited, matchMs: 1e9 }],
+  ])("if a server is always starting, and matches end by %s", async (_, options) => {
+    const { world, traffic } = await fixed(8, {
+      everyMs: 3000,
+      matchMs: 15_000,
+      startMs: 14_000,
+      turnMs: 1000,
+      ...options,
+    });
+    await traffic.idle(17_000);
+    await traffic.run(30_000);
+    await traffic.release("good2");
+    await traffic.runUntil(({ phase, revision }) => phase === "Complete" && revision === 2, 90_000);
+    await traffic.run(20_000);
+    expect((await world.sets()).map(({ spec }) => versionOf(spec.template))).toEqual(["good2"]);
   });
 });
 
@@ -108,7 +142,7 @@ test("an undo just after a canary's promotion restores the old template as the n
 test("a match that fails on a NotReady node does not count against the canary", async () => {
   const { world, traffic } = await fixed(2, { spec: withSteps({ weight: 100 }), matchMs: 600_000, turnMs: 1000 });
   await traffic.release("good2");
-  await traffic.idle(12_000);
+  await traffic.idle(17_000);
   await traffic.request();
   await patchNodeStatus(world, { conditions: [{ type: "Ready", status: "False" }] });
   await traffic.idle(1000);
