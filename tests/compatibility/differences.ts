@@ -70,4 +70,11 @@ export const DIFFERENCES: readonly Difference[] = [
 ];
 
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
-export const REPAIRS: readonly Edit[] = [];
+export const REPAIRS: readonly Edit[] = [
+  {
+    why: "The text has room for only four causes, which the earlier tests fill if they ran in the last five minutes.",
+    file: "tests/system/cli/diagnosis-table.test.ts",
+    from: '--replicas 0");\n  await eventually(async () => expect(await cluster.stadion("status"))',
+    to: '--replicas 0");\n  await eventually(async () => expect(await cluster.stadion("status -o json"))',
+  },
+];

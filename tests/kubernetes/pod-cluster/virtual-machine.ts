@@ -79,7 +79,11 @@ export async function moveToVirtualMachine(sandbox: Sandbox, worker: Worker): Pr
   const root = worker.path("root");
   // Images take far longer to unpack under emulation.
   mkdirSync(join(root, "var/lib"), { recursive: true });
-  worker.exec("cp", "--archive", "/var/lib/containerd", join(root, "var/lib"));
+  // containerd may still be deleting what the imports left behind.
+  await retry(async () => {
+    rmSync(join(root, "var/lib/containerd"), { recursive: true, force: true });
+    worker.exec("cp", "--archive", "/var/lib/containerd", join(root, "var/lib"));
+  }, 60_000);
   await worker.kill();
   await kubectl(sandbox, ["delete", "node", nodeName]);
   addPrograms(root);

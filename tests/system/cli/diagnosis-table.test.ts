@@ -139,7 +139,12 @@ test("a drain is the cause everywhere, and its refusal is never blamed on the bu
   await allocate(rig, "drained", " --match-id drained");
   await cluster.stadion("match end drained");
   await cluster.stadion("scale fleet drained --replicas 0");
-  await eventually(async () => expect(await cluster.stadion("status")).toMatch(/drained had no server/));
+  // The text has room for only four causes, and the earlier tests have left that many.
+  await eventually(async () =>
+    expect((await jsonOf(rig, "status")).allocations.causes).toContainEqual(
+      expect.objectContaining({ title: "No server", message: expect.stringMatching(/drained had no server/) }),
+    ),
+  );
   expect(await cluster.stadion("status")).not.toContain("Empty buffer");
   await remove("drained");
 });
