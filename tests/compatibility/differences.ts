@@ -72,6 +72,12 @@ export const DIFFERENCES: readonly Difference[] = [
 /** Each repairs a test that has a race, or relies on an internal detail. Users must see no difference. */
 export const REPAIRS: readonly Edit[] = [
   {
+    why: "The tests have only .NET 10, which also loads a client for .NET 8.",
+    file: "tests/clients/drivers/csharp/Driver.csproj",
+    from: "net8.0",
+    to: "net10.0",
+  },
+  {
     why: "The text has room for only four causes, which the earlier tests fill if they ran in the last five minutes.",
     file: "tests/system/cli/diagnosis-table.test.ts",
     from: '--replicas 0");\n  await eventually(async () => expect(await cluster.stadion("status"))',
