@@ -142,7 +142,7 @@ test("an undo just after a canary's promotion restores the old template as the n
 test("a match that fails on a NotReady node does not count against the canary", async () => {
   const { world, traffic } = await fixed(2, { spec: withSteps({ weight: 100 }), matchMs: 600_000, turnMs: 1000 });
   await traffic.release("good2");
-  await traffic.idle(17_000);
+  await traffic.idle(12_000);
   await traffic.request();
   await patchNodeStatus(world, { conditions: [{ type: "Ready", status: "False" }] });
   await traffic.idle(1000);
